@@ -25,7 +25,7 @@ var (
 //
 // A Cluster serves one call at a time. A call that overlaps another returns an error, except for Now and Close.
 type Cluster struct {
-	run         *runner.Run
+	run         *runner.ScenarioRun
 	execTimeout time.Duration
 
 	mu     sync.Mutex // guards the fields below
@@ -41,11 +41,11 @@ type Cluster struct {
 // Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests.
 func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 	defer catchPanic(&err)
-	parsed, err := check(s, o)
+	parsed, err := validateArgs(s, o)
 	if err != nil {
 		return nil, err
 	}
-	o.Seed = cmp.Or(o.Seed, parsed.OwnSeed())
+	o.Seed = cmp.Or(o.Seed, parsed.DefaultSeed())
 	parsed, err = parsed.ForSeed(o.Seed)
 	if err != nil {
 		return nil, err
@@ -71,9 +71,9 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 // remains usable. Other errors are as for [Cluster.Advance].
 func (c *Cluster) Exec(command string) (Output, error) {
 	output := Output{ExitCode: -1}
-	err := c.use(func() error {
-		typed := c.run.Type(command)
-		limit := min(c.execTimeout, scenario.MaxLength-c.run.Now())
+	err := c.withExclusiveAccess(func() error {
+		typed := c.run.TypeCommand(command)
+		limit := min(c.execTimeout, scenario.MaxDuration-c.run.Now())
 		err := c.await(typed, limit)
 		if err == nil && !typed.Done() {
 			err = c.interrupt(typed)
@@ -88,11 +88,11 @@ func (c *Cluster) Exec(command string) (Output, error) {
 }
 
 // await runs the simulation until a command has ended or the limit has passed.
-func (c *Cluster) await(command *runner.Typed, limit time.Duration) error {
+func (c *Cluster) await(command *runner.TypedCommand, limit time.Duration) error {
 	deadline := c.run.Now() + limit
 	for !command.Done() {
 		if next, ok := c.run.NextAt(); !ok || next > deadline {
-			return c.run.Reach(deadline)
+			return c.run.RunUntil(deadline)
 		}
 		if err := c.run.Step(); err != nil {
 			return err
@@ -102,7 +102,7 @@ func (c *Cluster) await(command *runner.Typed, limit time.Duration) error {
 }
 
 // interrupt presses Ctrl-C, and lets the shell collect the command's output and exit status.
-func (c *Cluster) interrupt(command *runner.Typed) error {
+func (c *Cluster) interrupt(command *runner.TypedCommand) error {
 	if err := command.Interrupt(); err != nil {
 		return err
 	}
@@ -114,14 +114,14 @@ func (c *Cluster) interrupt(command *runner.Typed) error {
 // It fails if d is negative or would exceed the limit of 30 days, and with [ErrClosed] after Close. If a [Controller]
 // panics or ksim has a bug, the error includes the stack, and the simulation cannot continue.
 func (c *Cluster) Advance(d time.Duration) error {
-	return c.use(func() error {
+	return c.withExclusiveAccess(func() error {
 		if d < 0 {
 			return fmt.Errorf("cannot advance by %v: the duration is negative", d)
 		}
-		if d > scenario.MaxLength-c.run.Now() {
-			return fmt.Errorf("cannot advance by %v: a simulation lasts at most %v", d, scenario.MaxLength)
+		if d > scenario.MaxDuration-c.run.Now() {
+			return fmt.Errorf("cannot advance by %v: a simulation lasts at most %v", d, scenario.MaxDuration)
 		}
-		return c.run.Reach(c.run.Now() + d)
+		return c.run.RunUntil(c.run.Now() + d)
 	})
 }
 
@@ -133,7 +133,7 @@ func (c *Cluster) Advance(d time.Duration) error {
 // after Close.
 func (c *Cluster) Eval(condition string) (bool, error) {
 	var holds bool
-	err := c.use(func() (err error) {
+	err := c.withExclusiveAccess(func() (err error) {
 		holds, err = c.run.Evaluate(condition)
 		if err != nil {
 			return fmt.Errorf("condition %q: %w", condition, err)
@@ -146,8 +146,8 @@ func (c *Cluster) Eval(condition string) (bool, error) {
 // Events returns what has happened so far, like [Result.Events]. It fails with [ErrClosed] after Close.
 func (c *Cluster) Events() ([]Event, error) {
 	var events []Event
-	err := c.use(func() error {
-		events = newEvents(runner.Events(c.run.Kernel.Trace(), c.run.Start, false))
+	err := c.withExclusiveAccess(func() error {
+		events = newEvents(runner.EventResults(c.run.Kernel.Trace(), c.run.Start, false))
 		return nil
 	})
 	return events, err
@@ -184,9 +184,9 @@ func (c *Cluster) isClosed() bool {
 	return c.closed
 }
 
-// use calls fn with exclusive access to the run. It does not wait for access, because a controller that calls its own
+// withExclusiveAccess calls fn with exclusive access to the run. It does not wait for access, because a controller that calls its own
 // cluster would deadlock.
-func (c *Cluster) use(fn func() error) (err error) {
+func (c *Cluster) withExclusiveAccess(fn func() error) (err error) {
 	if err := c.acquire(); err != nil {
 		return err
 	}

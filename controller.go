@@ -58,11 +58,11 @@ const (
 	minRequeueAfter   = time.Millisecond // prevents a requeue loop from stalling virtual time
 )
 
-func checkControllers(controllers []Controller, cluster *spec.Cluster) error {
+func validateControllers(controllers []Controller, cluster *spec.ClusterSpec) error {
 	type process struct{ name, machine string }
 	seen := map[process]bool{}
 	for _, c := range controllers {
-		if err := c.check(cluster); err != nil {
+		if err := c.validate(cluster); err != nil {
 			return fmt.Errorf("controller %q: %w", c.Name, err)
 		}
 		p := process{c.Name, c.machineName()}
@@ -74,7 +74,7 @@ func checkControllers(controllers []Controller, cluster *spec.Cluster) error {
 	return nil
 }
 
-func (c Controller) check(cluster *spec.Cluster) error {
+func (c Controller) validate(cluster *spec.ClusterSpec) error {
 	if len(validation.IsDNS1123Label(c.Name)) > 0 {
 		return errors.New("the name must be a DNS label, such as pod-labeler")
 	}
@@ -100,7 +100,7 @@ func (c Controller) check(cluster *spec.Cluster) error {
 
 func (c Controller) machineName() string { return cmp.Or(c.Machine, spec.Admin) }
 
-func (c Controller) machineIn(cluster *spec.Cluster) (spec.Machine, bool) {
+func (c Controller) machineIn(cluster *spec.ClusterSpec) (spec.Machine, bool) {
 	for _, machine := range cluster.Machines() {
 		if machine.Name == c.machineName() {
 			return machine, true
@@ -109,8 +109,8 @@ func (c Controller) machineIn(cluster *spec.Cluster) (spec.Machine, bool) {
 	return spec.Machine{}, false
 }
 
-// install starts a validated controller, and restarts it whenever its machine boots or its process exits.
-func install(cluster shell.Cluster, c Controller) {
+// installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
+func installController(cluster shell.Cluster, c Controller) {
 	machineSpec, _ := c.machineIn(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
@@ -140,10 +140,10 @@ func install(cluster shell.Cluster, c Controller) {
 // controllerProcess holds the in-memory state of one process of a Controller. The state is lost when the process exits.
 type controllerProcess struct {
 	Controller
-	process *hardware.Process
-	api     api.Client
-	custom  []*api.Resource // the custom resources that were served at the latest discovery
-	queue   *controlplane.WorkQueue[api.Key]
+	process         *hardware.Process
+	api             api.Client
+	customResources []*api.Resource // the custom resources that were served at the latest discovery
+	queue           *controlplane.WorkQueue[api.Key]
 }
 
 func (c *controllerProcess) main(p *sim.Proc) {
@@ -180,18 +180,18 @@ func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, 
 	}
 	kind := obj.GetObjectKind().GroupVersionKind()
 	matches := func(r *api.Resource) bool { return r.GVK == kind }
-	if !slices.ContainsFunc(c.custom, matches) {
+	if !slices.ContainsFunc(c.customResources, matches) {
 		custom, err := api.CustomResources(p, c.api)
 		if err != nil {
 			return nil, err
 		}
-		c.custom = custom
+		c.customResources = custom
 	}
-	i := slices.IndexFunc(c.custom, matches)
+	i := slices.IndexFunc(c.customResources, matches)
 	if i < 0 {
 		return nil, fmt.Errorf("no matches for kind %q in version %q", kind.Kind, kind.GroupVersion())
 	}
-	return c.custom[i], nil
+	return c.customResources[i], nil
 }
 
 // watch starts an informer that calls changed with the old and the new state of every object that changes.

@@ -19,7 +19,7 @@ import (
 )
 
 // secretController returns a controller that creates a Secret for every ConfigMap.
-func copier() ksim.Controller {
+func secretController() ksim.Controller {
 	return ksim.Controller{
 		Name:    "copier",
 		Machine: "worker-1",
@@ -42,8 +42,8 @@ func copier() ksim.Controller {
 	}
 }
 
-// startWith starts a cluster with a controller that calls reconcile for the Namespace default.
-func startWith(t *testing.T, reconcile func(*ksim.Client) (time.Duration, error)) *ksim.Cluster {
+// startWithReconciler starts a cluster with a controller that calls reconcile for the Namespace default.
+func startWithReconciler(t *testing.T, reconcile func(*ksim.Client) (time.Duration, error)) *ksim.Cluster {
 	t.Helper()
 	return start(t, ksim.Options{Controllers: []ksim.Controller{{
 		Name: "test",
@@ -57,7 +57,7 @@ func startWith(t *testing.T, reconcile func(*ksim.Client) (time.Duration, error)
 	}}})
 }
 
-func TestAControllerIsSubjectToFaults(t *testing.T) {
+func TestControllerIsAffectedByFaults(t *testing.T) {
 	for _, tt := range []struct{ fault, repair string }{
 		{"fault crash worker-1", "fault start worker-1"},
 		{"fault reboot worker-1", "true"},
@@ -66,7 +66,7 @@ func TestAControllerIsSubjectToFaults(t *testing.T) {
 		{"ssh worker-1 kill $(ssh worker-1 ps aux | awk '/copier/ {print $2}')", "true"},
 	} {
 		t.Run(tt.fault, func(t *testing.T) {
-			cluster := start(t, ksim.Options{Controllers: []ksim.Controller{copier()}})
+			cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 			const find = "kubectl get secret one --ignore-not-found -o name"
 			mustExec(t, cluster, "sleep 5; "+tt.fault)
 			mustExec(t, cluster, "sleep 2; kubectl create configmap one; sleep 2")
@@ -77,8 +77,8 @@ func TestAControllerIsSubjectToFaults(t *testing.T) {
 	}
 }
 
-func TestAChangeOfAnOwnedObjectReconcilesItsOwner(t *testing.T) {
-	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{copier()}})
+func TestOwnedObjectChangeReconcilesOwner(t *testing.T) {
+	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 	mustExec(t, cluster, "kubectl create configmap one && sleep 1 && kubectl delete secret one --wait=false")
 	mustExec(t, cluster, "sleep 1; kubectl get secret one")
 }
@@ -123,7 +123,7 @@ kubectl get widget one -o jsonpath='{.status.phase}'`)
 
 func TestTheClientReadsAndWrites(t *testing.T) {
 	var kept *ksim.Client
-	cluster := startWith(t, func(c *ksim.Client) (time.Duration, error) {
+	cluster := startWithReconciler(t, func(c *ksim.Client) (time.Duration, error) {
 		configMap := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "one"}}
 		assert.NoError(t, c.Create(configMap))
 		stale := configMap.DeepCopy()
@@ -152,7 +152,7 @@ func TestTheClientReadsAndWrites(t *testing.T) {
 
 func TestReconcileIsRetriedAndRequeued(t *testing.T) {
 	var calls []time.Time
-	cluster := startWith(t, func(c *ksim.Client) (time.Duration, error) {
+	cluster := startWithReconciler(t, func(c *ksim.Client) (time.Duration, error) {
 		calls = append(calls, c.Now())
 		if len(calls) == 1 {
 			return 0, errors.New("not yet")
@@ -172,15 +172,15 @@ func TestReconcileIsRetriedAndRequeued(t *testing.T) {
 }
 
 func TestAPanicInAControllerIsAnError(t *testing.T) {
-	cluster := startWith(t, func(*ksim.Client) (time.Duration, error) { panic("my bug") })
+	cluster := startWithReconciler(t, func(*ksim.Client) (time.Duration, error) { panic("my bug") })
 	assert.ErrorContains(t, cluster.Advance(time.Second), "my bug")
 	_, err := cluster.Exec("true")
 	assert.ErrorContains(t, err, "my bug")
 }
 
-func TestCloseStopsACallThatIsUnderWay(t *testing.T) {
+func TestCloseInterruptsCallInProgress(t *testing.T) {
 	var cluster *ksim.Cluster
-	cluster = startWith(t, func(*ksim.Client) (time.Duration, error) {
+	cluster = startWithReconciler(t, func(*ksim.Client) (time.Duration, error) {
 		assert.ErrorContains(t, cluster.Advance(time.Second), "busy")
 		cluster.Close()
 		return 0, nil
@@ -202,7 +202,7 @@ func TestInvalidControllersAreRefused(t *testing.T) {
 		{"needs an apiVersion", func(c *ksim.Controller) { c.Owns = []ksim.Object{&unstructured.Unstructured{}} }},
 		{"two of that name", func(*ksim.Controller) {}},
 	} {
-		controller := copier()
+		controller := secretController()
 		tt.spoil(&controller)
 		_, err := ksim.Start(parse(t), ksim.Options{Controllers: []ksim.Controller{controller, controller}})
 		assert.ErrorContains(t, err, tt.want)

@@ -26,9 +26,9 @@ func readMetric(name string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
-func TestTheImportersProcessIsUnchanged(t *testing.T) {
+func TestImportHasNoGlobalSideEffects(t *testing.T) {
 	goroutines := runtime.NumGoroutine()
-	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{copier()}})
+	cluster := start(t, ksim.Options{Controllers: []ksim.Controller{secretController()}})
 	mustExec(t, cluster, "kubectl get nodes; ssh cp-1 etcdctl --help; sleep 100 &")
 	cluster.Close()
 	assert.LessOrEqual(t, runtime.NumGoroutine(), goroutines)

@@ -50,8 +50,8 @@ func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 		return nil, err
 	}
 	if file.Builtin {
-		file.Vetted = true
-		file.Mode = scenario.JudgedVariant
+		file.Prevalidated = true
+		file.Mode = scenario.CheckedVariant
 	}
 	return parse(file, settings)
 }
@@ -73,7 +73,7 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 	if drill.IsExam(file.Data) {
 		return nil, fmt.Errorf("%s is an exam of several drills, not a scenario", file.Name)
 	}
-	params, err := load.Settings(settings)
+	params, err := load.ParseSettings(settings)
 	if err != nil {
 		return nil, err
 	}
@@ -100,20 +100,20 @@ type Options struct {
 }
 
 // validateArgs validates the arguments of Run and Start, and returns the parsed scenario.
-func check(s *Scenario, o Options) (*scenario.Scenario, error) {
+func validateArgs(s *Scenario, o Options) (*scenario.Scenario, error) {
 	if s == nil || load.Unwrap(s) == nil {
 		return nil, errors.New("no scenario: get one from Load or Parse")
 	}
-	if o.ExecTimeout < 0 || o.ExecTimeout > scenario.MaxLength {
-		return nil, fmt.Errorf("invalid ExecTimeout %v: want 0 to %v", o.ExecTimeout, scenario.MaxLength)
+	if o.ExecTimeout < 0 || o.ExecTimeout > scenario.MaxDuration {
+		return nil, fmt.Errorf("invalid ExecTimeout %v: want 0 to %v", o.ExecTimeout, scenario.MaxDuration)
 	}
 	parsed := load.Unwrap(s)
-	return parsed, checkControllers(o.Controllers, parsed.Spec)
+	return parsed, validateControllers(o.Controllers, parsed.Spec)
 }
 
 // newRun builds the cluster of a scenario. The run calls stopped about every thousand events, and fails with
 // runner.ErrInterrupted once that returns true.
-func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.Run, error) {
+func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.ScenarioRun, error) {
 	options := runner.Options{Progress: func(time.Duration) bool { return !stopped() }}
 	if o.Seed != 0 {
 		options.Seed = &o.Seed
@@ -122,13 +122,13 @@ func newRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.Run, 
 }
 
 // prepare brings a run to time zero, and starts the caller's controllers.
-func prepare(run *runner.Run, o Options) error {
+func prepare(run *runner.ScenarioRun, o Options) error {
 	if err := run.Prepare(); err != nil {
 		return err
 	}
-	run.Kernel.Outside(func() {
+	run.Kernel.RunExternal(func() {
 		for _, controller := range o.Controllers {
-			install(run.Cluster, controller)
+			installController(run.Cluster, controller)
 		}
 	})
 	return nil

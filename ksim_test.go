@@ -70,7 +70,7 @@ func TestRunReportsStepsExpectationsAndTraffic(t *testing.T) {
 	assert.False(t, result.Expectations[0].Passed)
 }
 
-func TestAChangedBuiltinScenarioIsJudged(t *testing.T) {
+func TestModifiedBuiltinScenarioKeepsExpectations(t *testing.T) {
 	scenario, err := ksim.Load("node-failure", "tolerationSeconds=10")
 	require.NoError(t, err)
 	result, err := ksim.Run(t.Context(), scenario, ksim.Options{})
@@ -146,7 +146,7 @@ func TestParallelRunsWithOneSeedAreEqual(t *testing.T) {
 	for i, seed := range seeds {
 		group.Go(func() {
 			var err error
-			results[i], err = ksim.Run(t.Context(), scenario, ksim.Options{Seed: seed, Controllers: []ksim.Controller{copier()}})
+			results[i], err = ksim.Run(t.Context(), scenario, ksim.Options{Seed: seed, Controllers: []ksim.Controller{secretController()}})
 			assert.NoError(t, err)
 		})
 	}
@@ -156,7 +156,7 @@ func TestParallelRunsWithOneSeedAreEqual(t *testing.T) {
 	assert.NotEqual(t, results[0].Digest, results[3].Digest)
 }
 
-func TestStartLeavesOutTheSteps(t *testing.T) {
+func TestStartDoesNotRunSteps(t *testing.T) {
 	cluster := start(t, ksim.Options{})
 	require.NoError(t, cluster.Advance(time.Minute))
 	assert.Equal(t, time.Minute, cluster.Now())
@@ -183,7 +183,7 @@ func TestEvalDoesNotAffectTheSimulation(t *testing.T) {
 	assert.Equal(t, drive("true"), drive(`nodes["worker-1"].ready == "True" && traffic["writes"].failed == 0`))
 }
 
-func TestExecKeepsItsShell(t *testing.T) {
+func TestExecPreservesShellState(t *testing.T) {
 	cluster := start(t, ksim.Options{})
 	mustExec(t, cluster, "name=value")
 	output, err := cluster.Exec("echo $name; echo oops >&2; false")
@@ -191,7 +191,7 @@ func TestExecKeepsItsShell(t *testing.T) {
 	assert.Equal(t, ksim.Output{Stdout: "value\n", Stderr: "oops\n", ExitCode: 1}, output)
 }
 
-func TestTheClusterSurvivesOddCommands(t *testing.T) {
+func TestClusterSurvivesUnusualCommands(t *testing.T) {
 	cluster := start(t, ksim.Options{ExecTimeout: 5 * time.Second})
 	for _, command := range []string{
 		"", "# nothing", "if", "no-such-program", "cat", "exit 3", "yes", "while true; do :; done",

@@ -80,7 +80,7 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	parsed, err := check(s, o)
+	parsed, err := validateArgs(s, o)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if errors.Is(err, runner.ErrInterrupted) {
 		return nil, ctx.Err()
 	}
-	if neverBegan := run.GiveUp(err); neverBegan != nil {
+	if neverBegan := run.SetupFailureResult(err); neverBegan != nil {
 		return newResult(neverBegan), nil
 	}
 	return nil, err

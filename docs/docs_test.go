@@ -24,7 +24,7 @@ import (
 var update = flag.Bool("update", false, "write the generated parts of the documents anew")
 
 // documentPaths returns the paths of all documents, relative to this directory.
-func documents(t *testing.T) []string {
+func documentPaths(t *testing.T) []string {
 	t.Helper()
 	here, err := filepath.Glob("*.md")
 	require.NoError(t, err)
@@ -34,8 +34,8 @@ func documents(t *testing.T) []string {
 }
 
 // TestDocumentedPathsExist checks that every path in backticks or in a link exists in the repository.
-func TestDocumentsNameWhatExists(t *testing.T) {
-	for _, document := range documents(t) {
+func TestDocumentedPathsExist(t *testing.T) {
+	for _, document := range documentPaths(t) {
 		text, err := os.ReadFile(document)
 		require.NoError(t, err)
 		for _, path := range pathsIn(string(text)) {
@@ -49,7 +49,7 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 var exampleBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
 // TestGuideExamplesParse checks that the YAML examples in the scenario guide are valid in a scenario file.
-func TestGuideShowsSoundExamples(t *testing.T) {
+func TestGuideExamplesParse(t *testing.T) {
 	guide, err := os.ReadFile("scenarios.md")
 	require.NoError(t, err)
 	for _, block := range exampleBlock.FindAllStringSubmatch(string(guide), -1) {
@@ -71,9 +71,9 @@ func TestGuideShowsSoundExamples(t *testing.T) {
 var goBlock = regexp.MustCompile("(?s)```go\n.*?```")
 
 var (
-	ticked = regexp.MustCompile("`([^` \n]+)`")
-	linked = regexp.MustCompile(`\]\(([^)# \n]+)`)
-	ours   = regexp.MustCompile(`^(\./)?(cmd|sim|internal|test|tools|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
+	backtickPattern = regexp.MustCompile("`([^` \n]+)`")
+	linkPattern     = regexp.MustCompile(`\]\(([^)# \n]+)`)
+	repoPathPattern = regexp.MustCompile(`^(\./)?(cmd|sim|internal|test|tools|scenarios|docs|\.ci)(/[\w.*-]+)*/?$|^[\w-]+\.(md|mod)$`)
 )
 
 // pathsIn returns the repository paths mentioned in text: all local link targets, and backticked words that start like
@@ -81,12 +81,12 @@ var (
 func pathsIn(text string) []string {
 	text = goBlock.ReplaceAllString(text, "") // A call such as f[T](x) looks like a link.
 	var paths []string
-	for _, match := range ticked.FindAllStringSubmatch(text, -1) {
-		if ours.MatchString(match[1]) && strings.ContainsAny(match[1], "/.") && !strings.Contains(match[1], "*") {
+	for _, match := range backtickPattern.FindAllStringSubmatch(text, -1) {
+		if repoPathPattern.MatchString(match[1]) && strings.ContainsAny(match[1], "/.") && !strings.Contains(match[1], "*") {
 			paths = append(paths, match[1])
 		}
 	}
-	for _, match := range linked.FindAllStringSubmatch(text, -1) {
+	for _, match := range linkPattern.FindAllStringSubmatch(text, -1) {
 		if !strings.Contains(match[1], "://") {
 			paths = append(paths, match[1])
 		}
@@ -101,8 +101,8 @@ func TestPathsAreFoundInDocuments(t *testing.T) {
 
 // TestDocumentsHaveNoLocalPathsOrPlaceholders checks that documents contain no machine-specific paths and no unfinished
 // placeholders.
-func TestDocumentsSpeakOfTheProjectAlone(t *testing.T) {
-	for _, document := range documents(t) {
+func TestDocumentsHaveNoLocalPathsOrPlaceholders(t *testing.T) {
+	for _, document := range documentPaths(t) {
 		text, err := os.ReadFile(document)
 		require.NoError(t, err)
 		for _, banned := range []string{"/wo" + "rk/", "/tm" + "p/ksim", "TO" + "DO", "FIX" + "ME", "TBD"} {
@@ -113,25 +113,25 @@ func TestDocumentsSpeakOfTheProjectAlone(t *testing.T) {
 
 // component holds the parsed fields of one provenance comment.
 type component struct {
-	file, name, source, modelled, left string
+	file, name, source, modelled, leftOut string
 }
 
 const (
-	begin = "<!-- begin: from the provenance comments; go test ./docs -update -->\n"
-	end   = "<!-- end -->"
+	beginMarker = "<!-- begin: from the provenance comments; go test ./docs -update -->\n"
+	endMarker   = "<!-- end -->"
 )
 
 // TestFidelityListsEveryComponent checks that the table in docs/fidelity.md matches the "Models ..." comments in the
 // source.
 func TestFidelityListsEveryComponent(t *testing.T) {
-	table := fidelityTable(components(t))
+	table := fidelityTable(collectComponents(t))
 	text, err := os.ReadFile("fidelity.md")
 	require.NoError(t, err)
-	before, rest, found := strings.Cut(string(text), begin)
+	before, rest, found := strings.Cut(string(text), beginMarker)
 	require.True(t, found, "fidelity.md has no place for the table")
-	_, after, found := strings.Cut(rest, end)
+	_, after, found := strings.Cut(rest, endMarker)
 	require.True(t, found)
-	want := before + begin + table + end + after
+	want := before + beginMarker + table + endMarker + after
 	if *update {
 		require.NoError(t, os.WriteFile("fidelity.md", []byte(want), 0o644))
 		return
@@ -140,7 +140,7 @@ func TestFidelityListsEveryComponent(t *testing.T) {
 }
 
 // collectComponents returns the simulator's provenance comments, sorted by file.
-func components(t *testing.T) []component {
+func collectComponents(t *testing.T) []component {
 	t.Helper()
 	var all []component
 	require.NoError(t, filepath.WalkDir("../sim", func(path string, d fs.DirEntry, err error) error {
@@ -152,7 +152,7 @@ func components(t *testing.T) []component {
 			return err
 		}
 		for _, group := range file.Comments {
-			for _, c := range provenance(group) {
+			for _, c := range parseProvenance(group) {
 				c.file = filepath.ToSlash(strings.TrimPrefix(path, "../"))
 				all = append(all, c)
 			}
@@ -167,7 +167,7 @@ func components(t *testing.T) []component {
 
 // parseProvenance parses the comment paragraphs that begin with "Models" into a name, the upstream source in
 // parentheses, what is modeled, and what is left out.
-func provenance(group *ast.CommentGroup) []component {
+func parseProvenance(group *ast.CommentGroup) []component {
 	var all []component
 	for _, paragraph := range strings.Split(group.Text(), "\n\n") {
 		text, ok := strings.CutPrefix(strings.Join(strings.Fields(paragraph), " "), "Models ")
@@ -190,9 +190,9 @@ func provenance(group *ast.CommentGroup) []component {
 		} else {
 			c.name, text, _ = strings.Cut(c.name, ": ")
 		}
-		c.modelled, c.left, _ = strings.Cut(text, "Leaves out: ")
+		c.modelled, c.leftOut, _ = strings.Cut(text, "Leaves out: ")
 		c.modelled = strings.Trim(c.modelled, " :.,")
-		c.left = strings.Trim(c.left, " .")
+		c.leftOut = strings.Trim(c.leftOut, " .")
 		c.name = strings.Trim(c.name, " .:")
 		all = append(all, c)
 	}
@@ -208,7 +208,7 @@ func fidelityTable(all []component) string {
 			dir = d
 			fmt.Fprintf(&b, "\n### %s\n\n| component | modelled | left out | source | file |\n|---|---|---|---|---|\n", dir)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | `%s` |\n", cell(c.name), cell(c.modelled), cell(c.left), cell(c.source),
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | `%s` |\n", cell(c.name), cell(c.modelled), cell(c.leftOut), cell(c.source),
 			c.file)
 	}
 	return b.String() + "\n"
@@ -258,9 +258,9 @@ func TestLibraryListsEveryScenario(t *testing.T) {
 	require.NoError(t, err)
 	before, rest, found := strings.Cut(string(text), marker)
 	require.True(t, found, "scenarios/README.md lacks the line %q", marker)
-	_, after, found := strings.Cut(rest, end)
-	require.True(t, found, "scenarios/README.md lacks the line %q", end)
-	want := before + marker + libraryTables(t) + end + after
+	_, after, found := strings.Cut(rest, endMarker)
+	require.True(t, found, "scenarios/README.md lacks the line %q", endMarker)
+	want := before + marker + libraryTables(t) + endMarker + after
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 		return
@@ -307,7 +307,7 @@ func TestIndexListsEveryDocument(t *testing.T) {
 	index, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	listed := pathsIn(string(index))
-	for _, document := range documents(t) {
+	for _, document := range documentPaths(t) {
 		document = filepath.ToSlash(document)
 		isChapter := strings.HasPrefix(document, "guide/") && document != "guide/README.md"
 		if document == "README.md" || isChapter {
@@ -322,10 +322,10 @@ func TestProvenanceIsRead(t *testing.T) {
 		{Text: "// Models etcd's raft loop (server/etcdserver (raft.go), v3.6): persists, sends,"},
 		{Text: "// applies. Leaves out: auth."}, {Text: "//"}, {Text: "// More."}}}
 	assert.Equal(t, []component{{name: "etcd's raft loop", source: "server/etcdserver (raft.go), v3.6",
-		modelled: "persists, sends, applies", left: "auth"}}, provenance(group))
+		modelled: "persists, sends, applies", leftOut: "auth"}}, parseProvenance(group))
 }
 
-var opens = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
+var scenarioCommandPattern = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
 
 // TestTheCourseFollowsTheGuide checks that "ksim learn" has the same chapters as the guide, with the scenarios and
 // drills that each chapter mentions.
@@ -339,7 +339,7 @@ func TestTheCourseFollowsTheGuide(t *testing.T) {
 		require.NoError(t, err)
 		title, _, _ := strings.Cut(string(text), "\n")
 		named := scenario.Chapter{Title: strings.TrimPrefix(title, fmt.Sprintf("# %d ", i+1))}
-		for _, found := range opens.FindAllStringSubmatch(string(text), -1) {
+		for _, found := range scenarioCommandPattern.FindAllStringSubmatch(string(text), -1) {
 			list := &named.Lessons
 			if found[1] == "drill" {
 				list = &named.Drills

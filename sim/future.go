@@ -8,12 +8,12 @@ import (
 // Future is a result that becomes available later. The producer resolves it once and consumers wait for it. The zero
 // Future is unresolved.
 type Future[T any] struct {
-	done   bool
-	value  T
-	err    error
-	waiter *Proc   // the first waiting process, and nearly always the only one
-	others []*Proc // any further waiting processes, in arrival order
-	then   []continuation[T]
+	done          bool
+	value         T
+	err           error
+	waiter        *Proc   // the first waiting process, and nearly always the only one
+	otherWaiters  []*Proc // any further waiting processes, in arrival order
+	continuations []continuation[T]
 }
 
 type continuation[T any] struct {
@@ -38,21 +38,21 @@ func (f *Future[T]) Resolve(value T, err error) {
 	if f.waiter != nil {
 		f.waiter.wake()
 	}
-	for _, p := range f.others {
+	for _, p := range f.otherWaiters {
 		p.wake()
 	}
-	for _, c := range f.then {
+	for _, c := range f.continuations {
 		c.scope.After(0, "future", func() { c.fn(value, err) })
 	}
 	f.waiter = nil
-	f.others = nil
-	f.then = nil
+	f.otherWaiters = nil
+	f.continuations = nil
 }
 
 // ResolveInline is like Resolve, but a sole waiting process resumes within the current event instead of being queued.
 // It must be the last thing a callback does.
-func (f *Future[T]) Hand(value T, err error) {
-	if f.done || f.waiter == nil || len(f.others) > 0 || len(f.then) > 0 {
+func (f *Future[T]) ResolveInline(value T, err error) {
+	if f.done || f.waiter == nil || len(f.otherWaiters) > 0 || len(f.continuations) > 0 {
 		f.Resolve(value, err)
 		return
 	}
@@ -61,23 +61,23 @@ func (f *Future[T]) Hand(value T, err error) {
 	f.err = err
 	p := f.waiter
 	f.waiter = nil
-	p.wakeWithin()
+	p.wakeInline()
 }
 
 // Await blocks until the future is resolved or the timeout expires (Forever means no timeout). It returns ErrTimeout on
 // timeout and ErrCanceled if the process is canceled first.
-func (f *Future[T]) Await(p *Proc, within time.Duration) (T, error) {
+func (f *Future[T]) Await(p *Proc, timeout time.Duration) (T, error) {
 	if !f.done {
-		if f.waiter == nil && len(f.others) == 0 {
+		if f.waiter == nil && len(f.otherWaiters) == 0 {
 			f.waiter = p
 		} else {
-			f.others = append(f.others, p)
+			f.otherWaiters = append(f.otherWaiters, p)
 		}
-		if !p.wait(within) && !f.done {
+		if !p.wait(timeout) && !f.done {
 			if f.waiter == p {
 				f.waiter = nil
-			} else if i := slices.Index(f.others, p); i >= 0 {
-				f.others = slices.Delete(f.others, i, i+1)
+			} else if i := slices.Index(f.otherWaiters, p); i >= 0 {
+				f.otherWaiters = slices.Delete(f.otherWaiters, i, i+1)
 			}
 			var none T
 			if p.canceled {
@@ -96,17 +96,17 @@ func (f *Future[T]) Then(s *Scope, fn func(T, error)) {
 		s.After(0, "future", func() { fn(f.value, f.err) })
 		return
 	}
-	f.then = append(f.then, continuation[T]{s, fn})
+	f.continuations = append(f.continuations, continuation[T]{s, fn})
 }
 
 // Queue is an unbounded FIFO queue from which processes can receive values, blocking while it is empty.
 type Queue[T any] struct {
 	kernel  *Kernel
-	items   []queued[T]
+	items   []queuedValue[T]
 	waiters []*Proc
 }
 
-type queued[T any] struct {
+type queuedValue[T any] struct {
 	value T
 	cause EventID
 }
@@ -119,7 +119,7 @@ func (q *Queue[T]) Len() int { return len(q.items) }
 
 // Put appends a value and wakes the process that has waited longest.
 func (q *Queue[T]) Put(value T) {
-	q.items = append(q.items, queued[T]{value, q.kernel.cause})
+	q.items = append(q.items, queuedValue[T]{value, q.kernel.cause})
 	if len(q.waiters) > 0 {
 		p := q.waiters[0]
 		q.waiters = q.waiters[1:]
@@ -129,11 +129,11 @@ func (q *Queue[T]) Put(value T) {
 
 // Get removes and returns the first value, waiting up to timeout for one (Forever means no timeout); ok is false if
 // none arrived. The process inherits the trace cause that was current when the value was put.
-func (q *Queue[T]) Get(p *Proc, within time.Duration) (value T, ok bool) {
-	deadline := p.Now().Add(within)
+func (q *Queue[T]) Get(p *Proc, timeout time.Duration) (value T, ok bool) {
+	deadline := p.Now().Add(timeout)
 	for len(q.items) == 0 {
-		left := within
-		if within >= 0 {
+		left := timeout
+		if timeout >= 0 {
 			left = deadline.Sub(p.Now())
 			if left < 0 {
 				return value, false
@@ -141,20 +141,20 @@ func (q *Queue[T]) Get(p *Proc, within time.Duration) (value T, ok bool) {
 		}
 		q.waiters = append(q.waiters, p)
 		if !p.wait(left) {
-			q.forget(p)
+			q.removeWaiter(p)
 			if len(q.items) == 0 {
 				return value, false
 			}
 		}
 	}
 	first := q.items[0]
-	q.items[0] = queued[T]{}
+	q.items[0] = queuedValue[T]{}
 	q.items = q.items[1:]
 	p.Because(first.cause)
 	return first.value, true
 }
 
-func (q *Queue[T]) forget(p *Proc) {
+func (q *Queue[T]) removeWaiter(p *Proc) {
 	for i, w := range q.waiters {
 		if w == p {
 			q.waiters = append(q.waiters[:i], q.waiters[i+1:]...)
@@ -176,9 +176,9 @@ func (s *Signal) Broadcast() {
 
 // Wait blocks until the next Broadcast or until the timeout expires (Forever means no timeout). It reports whether
 // Broadcast was called.
-func (s *Signal) Wait(p *Proc, within time.Duration) bool {
+func (s *Signal) Wait(p *Proc, timeout time.Duration) bool {
 	s.waiters = append(s.waiters, p)
-	if p.wait(within) {
+	if p.wait(timeout) {
 		return true
 	}
 	for i, w := range s.waiters {

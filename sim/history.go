@@ -11,10 +11,10 @@ import (
 // are interned. Messages are stored inline, and so are object names, since most objects appear only a few times; only
 // Routine events intern their object names.
 type history struct {
-	chunks []*chunk
-	length int
-	texts  []string // interned strings, indexed by ID minus 1
-	number map[string]uint64
+	chunks    []*chunk
+	length    int
+	interned  []string // interned strings, indexed by ID minus 1
+	internIDs map[string]uint64
 }
 
 // chunk holds chunkSize encoded events. The last chunk of a history may hold fewer.
@@ -26,7 +26,7 @@ type chunk struct {
 const chunkSize = 512
 
 // hasDetailsFlag is set in the first byte of an encoded event (its level) if the event has Details.
-const detailed = 0x80
+const hasDetailsFlag = 0x80
 
 func (h *history) add(e *Event) {
 	place := h.length % chunkSize
@@ -40,19 +40,19 @@ func (h *history) add(e *Event) {
 	c := h.chunks[len(h.chunks)-1]
 	object, related := uint64(len(e.Object))<<1, uint64(len(e.Related))<<1
 	if e.Level == Routine {
-		object, related = h.numberOf(e.Object)<<1|1, h.numberOf(e.Related)<<1|1
+		object, related = h.intern(e.Object)<<1|1, h.intern(e.Related)<<1|1
 	}
 	first := byte(e.Level)
 	if e.Details != (Details{}) {
-		first |= detailed
+		first |= hasDetailsFlag
 	}
 	b := append(c.data, first)
-	for _, n := range [...]uint64{uint64(e.T), uint64(e.Cause), uint64(e.Since), uint64(e.Wait), h.numberOf(e.Machine),
-		h.numberOf(e.Component), h.numberOf(e.Reason), h.numberOf(e.Setting), object, related} {
+	for _, n := range [...]uint64{uint64(e.T), uint64(e.Cause), uint64(e.Since), uint64(e.Wait), h.intern(e.Machine),
+		h.intern(e.Component), h.intern(e.Reason), h.intern(e.Setting), object, related} {
 		b = binary.AppendUvarint(b, n)
 	}
-	if first&detailed != 0 {
-		for _, n := range [...]uint64{h.numberOf(e.How), h.numberOf(e.Name), uint64(e.Count), uint64(e.Of)} {
+	if first&hasDetailsFlag != 0 {
+		for _, n := range [...]uint64{h.intern(e.How), h.intern(e.Name), uint64(e.Count), uint64(e.Total)} {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
@@ -65,7 +65,7 @@ func (h *history) add(e *Event) {
 }
 
 // hashLastChunk writes the given number and the newest chunk to a hash.
-func (h *history) hash(to io.Writer, number uint64) {
+func (h *history) hashLastChunk(to io.Writer, number uint64) {
 	c := h.chunks[len(h.chunks)-1]
 	ends := binary.LittleEndian.AppendUint64(make([]byte, 0, 8+4*chunkSize), number)
 	for _, end := range c.ends {
@@ -76,24 +76,24 @@ func (h *history) hash(to io.Writer, number uint64) {
 }
 
 // hashInterned writes the interned strings to a hash.
-func (h *history) hashTexts(to io.Writer) {
-	for _, text := range h.texts {
+func (h *history) hashInterned(to io.Writer) {
+	for _, text := range h.interned {
 		_, _ = io.WriteString(to, text+"\x00")
 	}
 }
 
-func (h *history) numberOf(text string) uint64 {
+func (h *history) intern(text string) uint64 {
 	if text == "" {
 		return 0
 	}
-	n, ok := h.number[text]
+	n, ok := h.internIDs[text]
 	if !ok {
-		if h.number == nil {
-			h.number = map[string]uint64{}
+		if h.internIDs == nil {
+			h.internIDs = map[string]uint64{}
 		}
-		h.texts = append(h.texts, text)
-		n = uint64(len(h.texts))
-		h.number[text] = n
+		h.interned = append(h.interned, text)
+		n = uint64(len(h.interned))
+		h.internIDs[text] = n
 	}
 	return n
 }
@@ -101,75 +101,75 @@ func (h *history) numberOf(text string) uint64 {
 // level returns the level of the event with the given ID. It decodes only the first byte.
 func (h *history) level(id EventID) Level {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
-	return Level(c.data[c.begin(place)] &^ detailed)
+	return Level(c.data[c.startOffset(place)] &^ hasDetailsFlag)
 }
 
 // time returns the time of the event with the given ID. It decodes only the field that follows the level.
 func (h *history) time(id EventID) Time {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
-	t, _ := binary.Uvarint(c.data[c.begin(place)+1:])
+	t, _ := binary.Uvarint(c.data[c.startOffset(place)+1:])
 	return Time(t)
 }
 
 // event decodes and returns the event with the given ID.
-func (h *history) at(id EventID) Event {
+func (h *history) event(id EventID) Event {
 	c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
-	return h.read(id, string(c.data[c.begin(place):c.ends[place]]))
+	return h.decode(id, string(c.data[c.startOffset(place):c.ends[place]]))
 }
 
 // appendFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
 func (h *history) appendFrom(id EventID, events []Event) []Event {
 	for id <= EventID(h.length) {
 		c, place := h.chunks[(id-1)/chunkSize], int(id-1)%chunkSize
-		begin := c.begin(place)
+		begin := c.startOffset(place)
 		text := string(c.data[begin:])
 		for ; place < chunkSize && id <= EventID(h.length); place, id = place+1, id+1 {
-			events = append(events, h.read(id, text[c.begin(place)-begin:c.ends[place]-begin]))
+			events = append(events, h.decode(id, text[c.startOffset(place)-begin:c.ends[place]-begin]))
 		}
 	}
 	return events
 }
 
-func (c *chunk) begin(place int) uint32 {
+func (c *chunk) startOffset(place int) uint32 {
 	if place == 0 {
 		return 0
 	}
 	return c.ends[place-1]
 }
 
-func (h *history) read(id EventID, text string) Event {
-	level, rest := Level(text[0]&^detailed), text[1:]
+func (h *history) decode(id EventID, text string) Event {
+	level, rest := Level(text[0]&^hasDetailsFlag), text[1:]
 	var numbers [10]uint64
 	for i := range numbers {
 		numbers[i], rest = cutUvarint(rest)
 	}
 	e := Event{Seq: id, Level: level, T: Time(numbers[0]), Cause: EventID(numbers[1]), Since: EventID(numbers[2]),
-		Wait: time.Duration(numbers[3]), Machine: h.text(numbers[4]), Component: h.text(numbers[5]),
-		Reason: h.text(numbers[6]), Setting: h.text(numbers[7])}
-	if text[0]&detailed != 0 {
+		Wait: time.Duration(numbers[3]), Machine: h.internedString(numbers[4]), Component: h.internedString(numbers[5]),
+		Reason: h.internedString(numbers[6]), Setting: h.internedString(numbers[7])}
+	if text[0]&hasDetailsFlag != 0 {
 		var more [4]uint64
 		for i := range more {
 			more[i], rest = cutUvarint(rest)
 		}
-		e.Details = Details{How: h.text(more[0]), Name: h.text(more[1]), Count: int64(more[2]), Of: int64(more[3])}
+		e.Details = Details{How: h.internedString(more[0]), Name: h.internedString(more[1]), Count: int64(more[2]), Total: int64(more[3])}
 	}
 	e.Object, rest = h.cutName(numbers[8], rest)
 	e.Related, e.Message = h.cutName(numbers[9], rest)
 	return e
 }
 
-func (h *history) text(number uint64) string {
+func (h *history) internedString(number uint64) string {
 	if number == 0 {
 		return ""
 	}
-	return h.texts[number-1]
+	return h.interned[number-1]
 }
 
 // cutName decodes an object name. If n is odd, n>>1 is the ID of an interned string; otherwise the name is the first
 // n>>1 bytes of rest.
 func (h *history) cutName(n uint64, rest string) (name, after string) {
 	if n&1 == 1 {
-		return h.text(n >> 1), rest
+		return h.internedString(n >> 1), rest
 	}
 	return rest[:n>>1], rest[n>>1:]
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // TestHistoryRoundTrip reads events back individually and in batches, and compares them with a plain slice.
-func TestHistoryGivesBackWhatWasAdded(t *testing.T) {
+func TestHistoryRoundTrip(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "worker-1", "kubelet", "lease/kube-node-lease/worker-1", "\x00\xff", "é"})
 	number := rapid.OneOf(rapid.Int64Range(0, 300), rapid.Int64())
 	rapid.Check(t, func(t *rapid.T) {
@@ -24,7 +24,7 @@ func TestHistoryGivesBackWhatWasAdded(t *testing.T) {
 				Message: text.Draw(t, "Message"), Since: EventID(number.Draw(t, "Since")),
 				Wait: time.Duration(number.Draw(t, "Wait")), Setting: text.Draw(t, "Setting"),
 				Related: text.Draw(t, "Related"), Details: Details{How: text.Draw(t, "How"), Name: text.Draw(t, "Name"),
-					Count: number.Draw(t, "Count"), Of: number.Draw(t, "Of")}}
+					Count: number.Draw(t, "Count"), Total: number.Draw(t, "Of")}}
 			for range rapid.IntRange(1, 2*chunkSize).Draw(t, "times") {
 				event.Cause++
 				h.add(&event)
@@ -35,12 +35,12 @@ func TestHistoryGivesBackWhatWasAdded(t *testing.T) {
 		}
 		require.Equal(t, want, got)
 		id := rapid.IntRange(1, len(want)).Draw(t, "id")
-		require.Equal(t, want[id-1], h.at(EventID(id)))
+		require.Equal(t, want[id-1], h.event(EventID(id)))
 	})
 }
 
 // TestOnlyRoutineEventsInternObjectNames records 1,000 renewals of one Lease and events for 1,000 different pods.
-func TestNamesOfWhatRepeatsAreKeptOnce(t *testing.T) {
+func TestOnlyRoutineEventsInternObjectNames(t *testing.T) {
 	var h history
 	for range 1000 {
 		h.add(&Event{Level: Routine, Component: "kubelet", Object: "lease/kube-node-lease/worker-1"})
@@ -49,12 +49,12 @@ func TestNamesOfWhatRepeatsAreKeptOnce(t *testing.T) {
 	for i := range 1000 {
 		h.add(&Event{Level: Detail, Component: "kubelet", Object: fmt.Sprint("pod/default/web-", i)})
 	}
-	require.Equal(t, []string{"kubelet", "lease/kube-node-lease/worker-1"}, slices.Sorted(slices.Values(h.texts)))
+	require.Equal(t, []string{"kubelet", "lease/kube-node-lease/worker-1"}, slices.Sorted(slices.Values(h.interned)))
 }
 
 // Two traces have the same digest only if every field of every event matches. Calling Digest partway through does not
 // affect the result.
-func TestDigestSpeaksForEveryFieldOfEveryEvent(t *testing.T) {
+func TestDigestCoversEveryFieldOfEveryEvent(t *testing.T) {
 	const events = 2*chunkSize + 3
 	digest := func(at int, change func(*Event), asked int) string {
 		k := New(1)
@@ -84,7 +84,7 @@ func TestDigestSpeaksForEveryFieldOfEveryEvent(t *testing.T) {
 		"related": func(e *Event) { e.Related = "" }, "cause": func(e *Event) { e.Cause += 2 },
 		"since": func(e *Event) { e.Since += 2 }, "how": func(e *Event) { e.How = "Expired" },
 		"name": func(e *Event) { e.Name = "a" }, "count": func(e *Event) { e.Count = 1 },
-		"of": func(e *Event) { e.Of = 1 }, "the bound between two texts": func(e *Event) {
+		"of": func(e *Event) { e.Total = 1 }, "the bound between two texts": func(e *Event) {
 			e.Object, e.Related = "pod/anode", "/b"
 		}}
 	for name, change := range changes {

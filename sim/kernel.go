@@ -10,47 +10,47 @@ import (
 // Kernel owns one simulation: its clock, event queue, processes, randomness and trace. It is not safe for concurrent
 // use. Separate kernels share no state.
 type Kernel struct {
-	seed       uint64
-	chance     uint64       // the seed for random draws; changed by Reseed
-	idle       []*coroutine // coroutines available for reuse by a new process
-	coroutines []*coroutine // every coroutine that was created and has not been stopped
-	root       *Scope
-	streams    map[string]*Stream
-	trace      *Trace
-	observers  []func(Event)
-	memos      map[any]any
-	closed     bool
-	epoch      time.Time
-	broken     string // name of the mechanism that a test has disabled, if any
-	swept      uint64 // value of steps at the last sweep
+	seed            uint64
+	drawSeed        uint64       // the seed for random draws; changed by Reseed
+	idle            []*coroutine // coroutines available for reuse by a new process
+	coroutines      []*coroutine // every coroutine that was created and has not been stopped
+	root            *Scope
+	streams         map[string]*Stream
+	trace           *Trace
+	observers       []func(Event)
+	memos           map[any]any
+	closed          bool
+	epoch           time.Time
+	brokenMechanism string // name of the mechanism that a test has disabled, if any
+	lastSweepStep   uint64 // value of steps at the last sweep
 
 	// The fields below are used by every event and are grouped for cache locality.
-	now     Time
-	seq     uint64
-	steps   uint64
-	cause   EventID // the trace event that caused the current event
-	scope   *Scope  // the scope of the current event; reported in errors together with eventName
-	what    string
-	running *Proc
-	reap    []*Proc // blocked processes of killed scopes, to be unwound after the current event
-	failure error
-	suspect []*invariant // invariants to check after the current event
-	free    []*event     // events available for reuse
-	events  [][]event    // all events ever allocated, in chunks of eventChunkSize
-	queue   queue
+	now             Time
+	seq             uint64
+	steps           uint64
+	cause           EventID // the trace event that caused the current event
+	scope           *Scope  // the scope of the current event; reported in errors together with eventName
+	eventName       string
+	running         *Proc
+	toReap          []*Proc // blocked processes of killed scopes, to be unwound after the current event
+	failure         error
+	dirtyInvariants []*invariant // invariants to check after the current event
+	freeEvents      []*event     // events available for reuse
+	events          [][]event    // all events ever allocated, in chunks of eventChunkSize
+	queue           queue
 }
 
-const eventChunk = 256
+const eventChunkSize = 256
 
 type invariant struct {
-	name    string
-	check   func() error
-	suspect bool
+	name  string
+	check func() error
+	dirty bool
 }
 
 // New returns a kernel at virtual time 0. All of its randomness derives from seed.
 func New(seed uint64) *Kernel {
-	k := &Kernel{seed: seed, chance: seed, epoch: epoch, streams: map[string]*Stream{}}
+	k := &Kernel{seed: seed, drawSeed: seed, epoch: epoch, streams: map[string]*Stream{}}
 	k.trace = newTrace()
 	k.root = &Scope{kernel: k, alive: true}
 	return k
@@ -90,22 +90,22 @@ func (k *Kernel) Observe(fn func(Event)) { k.observers = append(k.observers, fn)
 func (k *Kernel) Invariant(name string, check func() error) (changed func()) {
 	i := &invariant{name: name, check: check}
 	return func() {
-		if !i.suspect {
-			i.suspect = true
-			k.suspect = append(k.suspect, i)
+		if !i.dirty {
+			i.dirty = true
+			k.dirtyInvariants = append(k.dirtyInvariants, i)
 		}
 	}
 }
 
 func (k *Kernel) checkInvariants() {
-	for _, i := range k.suspect {
-		i.suspect = false
+	for _, i := range k.dirtyInvariants {
+		i.dirty = false
 		if broken := i.check(); broken != nil {
 			k.failure = fmt.Errorf("invariant broken at %s: %s: %w", k.now, i.name, broken)
 			return
 		}
 	}
-	k.suspect = k.suspect[:0]
+	k.dirtyInvariants = k.dirtyInvariants[:0]
 }
 
 // Memo returns the value cached under key in this simulation, calling make to create it on first use. It is meant for
@@ -125,7 +125,7 @@ func (k *Kernel) Memo(key any, make func() any) any {
 }
 
 // NextAt returns when the next event is due; ok is false when there is none.
-func (k *Kernel) NextAt() (at Time, ok bool) { return k.queue.first() }
+func (k *Kernel) NextAt() (at Time, ok bool) { return k.queue.nextTime() }
 
 // Step runs the next event and then checks the invariants. An event of a dead scope is dropped, and an event of a
 // frozen scope is deferred. Step reports whether more events may remain. It returns an error if a process or callback
@@ -140,7 +140,7 @@ func (k *Kernel) Step() (more bool, err error) {
 	ran := false
 	defer func() {
 		if !ran { // calling recover unconditionally would add 10% to a short event
-			err = k.caught(recover())
+			err = k.recordPanic(recover())
 		}
 	}()
 	k.step()
@@ -150,9 +150,9 @@ func (k *Kernel) Step() (more bool, err error) {
 
 // RunUntil runs all events due up to and including t, and sets the clock to t.
 func (k *Kernel) RunUntil(t Time) (err error) {
-	defer func() { err = k.caught(recover()) }()
+	defer func() { err = k.recordPanic(recover()) }()
 	for k.failure == nil {
-		at, ok := k.queue.first()
+		at, ok := k.queue.nextTime()
 		if !ok || at > t {
 			k.advance(t)
 			break
@@ -163,9 +163,9 @@ func (k *Kernel) RunUntil(t Time) (err error) {
 }
 
 // recordPanic records the recovered value v, if not nil, as the kernel's failure. It returns the kernel's failure.
-func (k *Kernel) caught(v any) error {
+func (k *Kernel) recordPanic(v any) error {
 	if v != nil {
-		where := k.scope.Path() + " (" + k.what + ")"
+		where := k.scope.Path() + " (" + k.eventName + ")"
 		k.failure = &Panic{Value: v, Where: where, At: k.now, Seed: k.seed, Stack: debug.Stack()}
 	}
 	return k.failure
@@ -174,7 +174,7 @@ func (k *Kernel) caught(v any) error {
 // step implements Step without recovering from panics.
 func (k *Kernel) step() {
 	due := k.queue.pop()
-	e := k.event(due.n)
+	e := k.event(due.eventIndex)
 	scope := e.scope
 	if !scope.alive {
 		k.release(e)
@@ -182,19 +182,19 @@ func (k *Kernel) step() {
 	}
 	k.advance(due.at)
 	if scope.frozen > 0 {
-		k.queue.places[e.n].slot = stashed
+		k.queue.positions[e.index].slot = stashed
 		scope.stash = append(scope.stash, due)
 		return
 	}
-	k.cause, k.scope, k.what = e.cause, scope, e.what
+	k.cause, k.scope, k.eventName = e.cause, scope, e.name
 	k.steps++
-	run := e.run
+	run := e.runner
 	k.release(e)
 	run.Run()
-	if len(k.reap) > 0 {
+	if len(k.toReap) > 0 {
 		k.reapKilled()
 	}
-	if k.failure == nil && len(k.suspect) > 0 {
+	if k.failure == nil && len(k.dirtyInvariants) > 0 {
 		k.checkInvariants()
 	}
 }
@@ -210,7 +210,7 @@ func (k *Kernel) Close() {
 	for _, c := range k.coroutines {
 		c.stop()
 	}
-	k.coroutines, k.idle, k.queue, k.events, k.free = nil, nil, queue{}, nil, nil
+	k.coroutines, k.idle, k.queue, k.events, k.freeEvents = nil, nil, queue{}, nil, nil
 }
 
 func (k *Kernel) advance(t Time) {
@@ -220,30 +220,32 @@ func (k *Kernel) advance(t Time) {
 }
 
 // schedule queues an event. The caller must have checked that the scope is alive.
-func (k *Kernel) schedule(s *Scope, at Time, what string, run Runner) Timer {
-	if len(k.free) == 0 {
+func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
+	if len(k.freeEvents) == 0 {
 		k.makeEvents()
 	}
-	last := len(k.free) - 1
-	e := k.free[last]
-	k.free = k.free[:last]
+	last := len(k.freeEvents) - 1
+	e := k.freeEvents[last]
+	k.freeEvents = k.freeEvents[:last]
 	k.seq++
-	e.cause, e.scope, e.what, e.run = k.cause, s, what, run
-	k.queue.push(queueItem{max(at, k.now), k.seq, e.n})
+	e.cause, e.scope, e.name, e.runner = k.cause, s, name, run
+	k.queue.push(queueItem{max(at, k.now), k.seq, e.index})
 	return Timer{e, e.gen}
 }
 
-func (k *Kernel) event(n int32) *event { return &k.events[uint32(n)/eventChunk][uint32(n)%eventChunk] }
+func (k *Kernel) event(n int32) *event {
+	return &k.events[uint32(n)/eventChunkSize][uint32(n)%eventChunkSize]
+}
 
 func (k *Kernel) makeEvents() {
-	first := int32(len(k.events) * eventChunk)
-	chunk := make([]event, eventChunk)
+	first := int32(len(k.events) * eventChunkSize)
+	chunk := make([]event, eventChunkSize)
 	k.events = append(k.events, chunk)
 	for i := range chunk {
-		chunk[i].n = first + int32(i)
-		k.free = append(k.free, &chunk[eventChunk-1-i])
+		chunk[i].index = first + int32(i)
+		k.freeEvents = append(k.freeEvents, &chunk[eventChunkSize-1-i])
 	}
-	k.queue.places = append(k.queue.places, make([]place, eventChunk)...)
+	k.queue.positions = append(k.queue.positions, make([]queuePosition, eventChunkSize)...)
 }
 
 // sweep drops the callbacks of timers that belong to dead scopes. Such a timer may not be due for months, and until
@@ -251,14 +253,14 @@ func (k *Kernel) makeEvents() {
 // small.
 func (k *Kernel) sweep() {
 	const stepsPerEvent = 64 // A heuristic: keeps the amortized cost of sweeping low.
-	if k.steps-k.swept < uint64(stepsPerEvent*eventChunk*len(k.events)) {
+	if k.steps-k.lastSweepStep < uint64(stepsPerEvent*eventChunkSize*len(k.events)) {
 		return
 	}
-	k.swept = k.steps
+	k.lastSweepStep = k.steps
 	for _, chunk := range k.events {
 		for i := range chunk {
 			if e := &chunk[i]; e.scope != nil && !e.scope.alive {
-				e.run = nil
+				e.runner = nil
 			}
 		}
 	}
@@ -267,8 +269,8 @@ func (k *Kernel) sweep() {
 // release recycles e. Timers that still refer to it detect this by the changed generation.
 func (k *Kernel) release(e *event) {
 	e.gen++
-	e.scope, e.run = nil, nil
-	k.free = append(k.free, e)
+	e.scope, e.runner = nil, nil
+	k.freeEvents = append(k.freeEvents, e)
 }
 
 // requeue reschedules the events that came due while a scope was frozen, keeping their original order.
@@ -281,7 +283,7 @@ func (k *Kernel) requeue(due []queueItem) {
 	})
 	for _, item := range due {
 		k.seq++
-		k.queue.push(queueItem{k.now, k.seq, item.n})
+		k.queue.push(queueItem{k.now, k.seq, item.eventIndex})
 	}
 }
 

@@ -26,7 +26,7 @@ func runAll(t testing.TB, k *Kernel) {
 	}
 }
 
-func TestEventsOfOneInstantRunInTheOrderOfScheduling(t *testing.T) {
+func TestSimultaneousEventsRunInSchedulingOrder(t *testing.T) {
 	k := newKernel(t)
 	var got []string
 	for _, name := range []string{"first", "second", "third"} {
@@ -168,7 +168,7 @@ func TestBrokenInvariantEndsTheRun(t *testing.T) {
 	require.Equal(t, 3, checks)
 }
 
-func TestFrozenScopeRunsWhatFellDueWhenItThawsInOrder(t *testing.T) {
+func TestThawRunsOverdueEventsInOrder(t *testing.T) {
 	k := newKernel(t)
 	s := k.Root().Child("stopped")
 	var got []string
@@ -203,7 +203,7 @@ func TestWaitOfAFrozenProcessEndsAfterTheThaw(t *testing.T) {
 	require.Equal(t, Time(30*time.Second), at)
 }
 
-func TestQueueGivesInOrderAndRespectsDeadlines(t *testing.T) {
+func TestQueueIsFIFOAndRespectsTimeouts(t *testing.T) {
 	k := newKernel(t)
 	q := NewQueue[int](k)
 	var got []string
@@ -223,7 +223,7 @@ func TestQueueGivesInOrderAndRespectsDeadlines(t *testing.T) {
 	require.Equal(t, []string{"0:01.000 1 true", "0:02.000 2 true", "0:07.000 0 false"}, got)
 }
 
-func TestSignalWakesAllWhoWait(t *testing.T) {
+func TestBroadcastWakesAllWaiters(t *testing.T) {
 	k := newKernel(t)
 	var signal Signal
 	woken, late := 0, 0
@@ -245,7 +245,7 @@ func TestSignalWakesAllWhoWait(t *testing.T) {
 	require.Equal(t, 1, late)
 }
 
-func TestCauseTravelsThroughTimersFuturesAndQueues(t *testing.T) {
+func TestCausePropagatesThroughTimersFuturesAndQueues(t *testing.T) {
 	k := newKernel(t)
 	s := k.Root().Child("x")
 	q := NewQueue[string](k)
@@ -275,16 +275,16 @@ func TestCauseTravelsThroughTimersFuturesAndQueues(t *testing.T) {
 }
 
 // A recovery has no direct cause. It is attributed to the event that ended the original fault.
-func TestEndOfALossIsFoundAlongItsCauses(t *testing.T) {
+func TestRecoveryIsFoundByFollowingCauses(t *testing.T) {
 	k := newKernel(t)
 	s := k.Root()
 	crash := s.Emit(Event{Level: Fault, Reason: "Crash"})
 	failed := s.Emit(Event{Reason: "Failed", Cause: crash})
-	require.Zero(t, k.Trace().EndOf(failed))
+	require.Zero(t, k.Trace().RecoveryOf(failed))
 	start := s.Emit(Event{Level: Fault, Reason: "Start"})
-	k.Trace().Ended(crash, start)
-	require.Equal(t, start, k.Trace().EndOf(failed))
-	require.Zero(t, k.Trace().EndOf(0))
+	k.Trace().RecordRecovery(crash, start)
+	require.Equal(t, start, k.Trace().RecoveryOf(failed))
+	require.Zero(t, k.Trace().RecoveryOf(0))
 }
 
 func TestStreamsAreIndependentAndRepeatable(t *testing.T) {
@@ -307,7 +307,7 @@ func TestStreamsAreIndependentAndRepeatable(t *testing.T) {
 
 // runRandomWorkload runs many processes that sleep, wake each other and kill themselves at random. It returns the trace
 // digest.
-func workload(seed uint64, observe bool) string {
+func runRandomWorkload(seed uint64, observe bool) string {
 	k := New(seed)
 	defer k.Close()
 	if observe {
@@ -335,23 +335,23 @@ func workload(seed uint64, observe bool) string {
 }
 
 func TestSameSeedSameDigestWithAndWithoutAnObserver(t *testing.T) {
-	first := workload(1, false)
+	first := runRandomWorkload(1, false)
 	require.Len(t, first, 64)
-	require.Equal(t, first, workload(1, true))
-	require.NotEqual(t, first, workload(2, false))
+	require.Equal(t, first, runRandomWorkload(1, true))
+	require.NotEqual(t, first, runRandomWorkload(2, false))
 }
 
-func TestKernelsDoNotSeeEachOther(t *testing.T) {
+func TestConcurrentKernelsAreIndependent(t *testing.T) {
 	digests := make(chan string)
 	for range 4 {
-		go func() { digests <- workload(1, false) }()
+		go func() { digests <- runRandomWorkload(1, false) }()
 	}
 	for range 4 {
-		require.Equal(t, workload(1, false), <-digests)
+		require.Equal(t, runRandomWorkload(1, false), <-digests)
 	}
 }
 
-func TestCloseGivesBackAllCoroutines(t *testing.T) {
+func TestCloseUnwindsAllProcesses(t *testing.T) {
 	k := New(1)
 	unwound := 0
 	for range 10 {

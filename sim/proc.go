@@ -28,9 +28,9 @@ type Proc struct {
 type Task interface{ Run(p *Proc) }
 
 // taskFunc adapts a function to the Task interface without allocating.
-type body func(*Proc)
+type taskFunc func(*Proc)
 
-func (fn body) Run(p *Proc) { fn(p) }
+func (fn taskFunc) Run(p *Proc) { fn(p) }
 
 // ErrTimeout is returned by a wait whose deadline has passed.
 var ErrTimeout = errors.New("context deadline exceeded")
@@ -69,48 +69,48 @@ func (l *procList) remove(p *Proc) {
 
 // coroutine runs one process after another, so that short-lived processes avoid the cost of creating a coroutine.
 type coroutine struct {
-	kernel *Kernel
-	proc   *Proc
-	own    *Proc // reusable Proc for GoInline, which exposes no reference that outlives the process
-	yield  func(struct{}) bool
-	next   func() (struct{}, bool)
-	stop   func()
+	kernel     *Kernel
+	proc       *Proc
+	inlineProc *Proc // reusable Proc for GoInline, which exposes no reference that outlives the process
+	yield      func(struct{}) bool
+	next       func() (struct{}, bool)
+	stop       func()
 }
 
 // Go starts a process in the scope. fn starts at the current time, after any events that are already due.
-func (s *Scope) Go(name string, fn func(p *Proc)) *Proc { return s.goRun(name, body(fn)) }
+func (s *Scope) Go(name string, fn func(p *Proc)) *Proc { return s.goTask(name, taskFunc(fn)) }
 
-func (s *Scope) goRun(name string, task Task) *Proc {
+func (s *Scope) goTask(name string, task Task) *Proc {
 	p := &Proc{scope: s, name: name, task: task}
 	if !s.alive {
 		p.killed, p.ended = true, true
 		return p
 	}
 	s.procs.add(p)
-	s.kernel.schedule(s, s.kernel.now, name, (*resumption)(p))
+	s.kernel.schedule(s, s.kernel.now, name, (*procRunner)(p))
 	return p
 }
 
 // GoInline is like Go, but fn starts within the current event, so a process that never blocks needs no event of its
 // own. It must be the last thing a callback does. When called from a process or on a frozen scope, it behaves like Go.
-func (s *Scope) Begin(name string, fn func(p *Proc)) { s.BeginRun(name, body(fn)) }
+func (s *Scope) GoInline(name string, fn func(p *Proc)) { s.GoTaskInline(name, taskFunc(fn)) }
 
 // GoTaskInline is like GoInline but takes a Task. It does not allocate.
-func (s *Scope) BeginRun(name string, task Task) {
+func (s *Scope) GoTaskInline(name string, task Task) {
 	k := s.kernel
 	if k.running != nil || !s.alive || s.frozen > 0 {
-		s.goRun(name, task)
+		s.goTask(name, task)
 		return
 	}
 	c := k.coroutine()
-	if c.own == nil {
-		c.own = new(Proc)
+	if c.inlineProc == nil {
+		c.inlineProc = new(Proc)
 	}
-	p := c.own
+	p := c.inlineProc
 	*p = Proc{scope: s, name: name, task: task, co: c}
 	c.proc = p
 	s.procs.add(p)
-	p.within()
+	p.resumeInline()
 }
 
 // Scope returns the scope that the process belongs to.
@@ -143,7 +143,7 @@ func (p *Proc) Sleep(d time.Duration) { p.wait(max(d, 0)) }
 
 // wait blocks the process until wake is called or the timeout expires (Forever means no timeout). It reports whether
 // the process was woken.
-func (p *Proc) wait(within time.Duration) (woken bool) {
+func (p *Proc) wait(timeout time.Duration) (woken bool) {
 	k := p.scope.kernel
 	if !p.scope.alive {
 		panic(errKilled)
@@ -155,8 +155,8 @@ func (p *Proc) wait(within time.Duration) (woken bool) {
 		return false
 	}
 	p.waiting, p.timedOut = true, false
-	if within >= 0 {
-		p.timer = k.schedule(p.scope, k.now.Add(within), p.name, (*resumption)(p))
+	if timeout >= 0 {
+		p.timer = k.schedule(p.scope, k.now.Add(timeout), p.name, (*procRunner)(p))
 	} else {
 		p.timer = Timer{}
 	}
@@ -176,12 +176,12 @@ func (p *Proc) wake() {
 	p.waiting = false
 	p.timer.Stop()
 	k := p.scope.kernel
-	k.schedule(p.scope, k.now, p.name, (*resumption)(p))
+	k.schedule(p.scope, k.now, p.name, (*procRunner)(p))
 }
 
 // wakeInline is like wake, but the process resumes within the current event. It must be the last thing a callback does.
 // When called from another process or for a frozen scope, it behaves like wake.
-func (p *Proc) wakeWithin() {
+func (p *Proc) wakeInline() {
 	if !p.waiting || p.ended || !p.scope.alive {
 		return
 	}
@@ -191,22 +191,22 @@ func (p *Proc) wakeWithin() {
 	}
 	p.waiting = false
 	p.timer.Stop()
-	p.within()
+	p.resumeInline()
 }
 
 // resumeInline runs the process as part of the current event and then restores that event's cause.
-func (p *Proc) within() {
+func (p *Proc) resumeInline() {
 	k := p.scope.kernel
 	cause := k.cause
-	(*resumption)(p).Run()
+	(*procRunner)(p).Run()
 	k.cause = cause
 }
 
 // procRunner adapts a Proc to the Runner interface, so that an event can resume it.
-type resumption Proc
+type procRunner Proc
 
 // Run resumes the process until it blocks or exits.
-func (r *resumption) Run() {
+func (r *procRunner) Run() {
 	p := (*Proc)(r)
 	k := p.scope.kernel
 	if p.ended {
@@ -230,7 +230,7 @@ func (k *Kernel) coroutine() *coroutine {
 		k.idle = k.idle[:n-1]
 		return c
 	}
-	c, busy := &coroutine{kernel: k}, len(k.coroutines) < busyCoroutines
+	c, busy := &coroutine{kernel: k}, len(k.coroutines) < largeStackCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
 		if busy {
@@ -250,7 +250,7 @@ func (k *Kernel) coroutine() *coroutine {
 // largeStackCoroutines is the number of coroutines that start with a large stack. A heuristic: a small cluster has
 // about this many, and each eventually serves a request. Large stacks for the thousands in a large cluster would waste
 // memory.
-const busyCoroutines = 128
+const largeStackCoroutines = 128
 
 // growStack grows the stack to the size needed to serve a request. Go copies a stack frame by frame each time it
 // doubles, so growing is cheapest while the stack is empty.
@@ -275,7 +275,7 @@ func (c *coroutine) runBody() {
 		c.proc = nil
 		p.task = nil
 		if !p.scope.alive { // The Proc may still be in Kernel.toReap, so it cannot be reused.
-			c.own = nil
+			c.inlineProc = nil
 		}
 		p.scope.procs.remove(p)
 		k.idle = append(k.idle, c)
@@ -290,9 +290,9 @@ func errorIs(v any, target error) bool {
 
 // reapKilled unwinds the processes of scopes that were killed during the event.
 func (k *Kernel) reapKilled() {
-	for len(k.reap) > 0 {
-		p := k.reap[0]
-		k.reap = k.reap[1:]
+	for len(k.toReap) > 0 {
+		p := k.toReap[0]
+		k.toReap = k.toReap[1:]
 		if p.ended {
 			continue
 		}

@@ -17,26 +17,26 @@ func (fn callback) Run() { fn() }
 // event is a scheduled action. Events are recycled, so a Timer refers to one by pointer and generation; the queue
 // refers to it by index. An event fills exactly one CPU cache line.
 type event struct {
-	gen   uint64
-	n     int32
-	cause EventID
-	scope *Scope
-	what  string
-	run   Runner
+	gen    uint64
+	index  int32
+	cause  EventID
+	scope  *Scope
+	name   string
+	runner Runner
 }
 
 // queueItem is an event index and its due time. It contains no pointers, so moving items in the heap needs no GC write
 // barriers.
 type queueItem struct {
-	at  Time
-	seq uint64
-	n   int32 // index of the event in Kernel.events
+	at         Time
+	seq        uint64
+	eventIndex int32 // index of the event in Kernel.events
 }
 
 func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.at && a.seq < b.seq }
 
 // queuePosition is the location of a scheduled event in the queue.
-type place struct {
+type queuePosition struct {
 	slot  int32 // slot number across all wheels, or inHeap or stashed
 	index int32 // index within the slot
 }
@@ -50,18 +50,18 @@ const (
 // hierarchical timing wheels and move to the heap as their time approaches. Most timers are timeouts that are stopped
 // long before they fire, so they are never sorted, and the heap holds little more than the messages in flight.
 type queue struct {
-	near   []queueItem // 4-ary heap of the events due in or before the slot that contains base
-	base   Time
-	length int
-	places []place // indexed by event index
-	wheels [wheelCount]wheel
+	near      []queueItem // 4-ary heap of the events due in or before the slot that contains base
+	base      Time
+	length    int
+	positions []queuePosition // indexed by event index
+	wheels    [wheelCount]wheel
 }
 
 const (
-	slotBits   = 6
-	slotCount  = 1 << slotBits
-	finest     = 22 // a slot of the first wheel spans 2^22 ns, about 4 ms
-	wheelCount = (63 - finest + slotBits - 1) / slotBits
+	slotBits        = 6
+	slotCount       = 1 << slotBits
+	finestSlotShift = 22 // a slot of the first wheel spans 2^22 ns, about 4 ms
+	wheelCount      = (63 - finestSlotShift + slotBits - 1) / slotBits
 )
 
 // wheel is one level of the timing wheel. It holds the events whose due time matches queue.base in all bits above this
@@ -81,25 +81,25 @@ func (q *queue) push(item queueItem) {
 
 // put inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
 func (q *queue) put(item queueItem) {
-	if item.at>>finest <= q.base>>finest {
-		q.places[item.n].slot = inHeap
+	if item.at>>finestSlotShift <= q.base>>finestSlotShift {
+		q.positions[item.eventIndex].slot = inHeap
 		q.near = append(q.near, item)
-		q.up(len(q.near)-1, item)
+		q.siftUp(len(q.near)-1, item)
 		return
 	}
-	n := (bits.Len64(uint64(item.at^q.base)) - 1 - finest) / slotBits
-	i := int(item.at>>(finest+n*slotBits)) % slotCount
+	n := (bits.Len64(uint64(item.at^q.base)) - 1 - finestSlotShift) / slotBits
+	i := int(item.at>>(finestSlotShift+n*slotBits)) % slotCount
 	w := &q.wheels[n]
 	if last := len(w.spare) - 1; last >= 0 && w.slots[i] == nil {
 		w.slots[i], w.spare = w.spare[last], w.spare[:last]
 	}
-	q.places[item.n] = place{int32(n*slotCount + i), int32(len(w.slots[i]))}
+	q.positions[item.eventIndex] = queuePosition{int32(n*slotCount + i), int32(len(w.slots[i]))}
 	w.slots[i] = append(w.slots[i], item)
 	w.occupied |= 1 << i
 }
 
 // nextTime returns when the earliest event is due; ok is false if the queue is empty.
-func (q *queue) first() (at Time, ok bool) {
+func (q *queue) nextTime() (at Time, ok bool) {
 	if len(q.near) == 0 {
 		if q.length == 0 {
 			return 0, false
@@ -119,7 +119,7 @@ func (q *queue) pop() queueItem {
 	moved := q.near[last]
 	q.near = q.near[:last]
 	if last > 0 {
-		q.down(0, moved)
+		q.siftDown(0, moved)
 	}
 	return top
 }
@@ -133,7 +133,7 @@ func (q *queue) advance() {
 		}
 		i := bits.TrailingZeros64(w.occupied)
 		w.occupied &^= 1 << i
-		width := finest + n*slotBits
+		width := finestSlotShift + n*slotBits
 		q.base = (q.base>>(width+slotBits)<<slotBits | Time(i)) << width
 		items := w.slots[i]
 		w.slots[i], w.spare = nil, append(w.spare, items[:0]) // the slot's events move to the heap or to finer wheels
@@ -147,17 +147,17 @@ func (q *queue) advance() {
 // remove removes the event with index n, which must be in the queue.
 func (q *queue) remove(n int32) {
 	q.length--
-	at := q.places[n]
+	at := q.positions[n]
 	if at.slot == inHeap {
-		q.removeNear(slices.IndexFunc(q.near, func(item queueItem) bool { return item.n == n }))
+		q.removeNear(slices.IndexFunc(q.near, func(item queueItem) bool { return item.eventIndex == n }))
 		return
 	}
 	w, i := &q.wheels[at.slot/slotCount], at.slot%slotCount
 	items := w.slots[i]
 	last := len(items) - 1
-	if moved := items[last]; moved.n != n {
+	if moved := items[last]; moved.eventIndex != n {
 		items[at.index] = moved
-		q.places[moved.n].index = at.index
+		q.positions[moved.eventIndex].index = at.index
 	}
 	w.slots[i] = items[:last]
 	if last == 0 {
@@ -169,14 +169,14 @@ func (q *queue) removeNear(i int) {
 	last := len(q.near) - 1
 	moved := q.near[last]
 	q.near = q.near[:last]
-	if i < last && !q.up(i, moved) {
-		q.down(i, moved)
+	if i < last && !q.siftUp(i, moved) {
+		q.siftDown(i, moved)
 	}
 }
 
 // siftUp places item at heap index i and moves it toward the root as needed. It reports whether the item moved. The
 // heap is hand-written because container/heap boxes every item.
-func (q *queue) up(i int, item queueItem) bool {
+func (q *queue) siftUp(i int, item queueItem) bool {
 	start := i
 	for i > 0 {
 		parent := (i - 1) / 4
@@ -190,7 +190,7 @@ func (q *queue) up(i int, item queueItem) bool {
 	return i != start
 }
 
-func (q *queue) down(i int, item queueItem) {
+func (q *queue) siftDown(i int, item queueItem) {
 	items := q.near
 	for {
 		first := 4*i + 1

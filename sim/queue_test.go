@@ -10,7 +10,7 @@ import (
 
 // TestQueueOrdersByTimeThenSequence applies random pushes, pops and removals with near and distant due times, and
 // compares the queue with a sorted slice.
-func TestQueueRunsInOrderOfTimeThenScheduling(t *testing.T) {
+func TestQueueOrdersByTimeThenSequence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
 		var model []queueItem // the expected contents, in sorted order
@@ -18,15 +18,15 @@ func TestQueueRunsInOrderOfTimeThenScheduling(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
 				ahead := Time(rapid.IntRange(0, 20).Draw(t, "ahead")) << rapid.IntRange(0, 58-5).Draw(t, "shift")
-				n := len(q.places)
-				q.places = append(q.places, place{})
-				item := queueItem{at: now + ahead, seq: uint64(n), n: int32(n)}
+				n := len(q.positions)
+				q.positions = append(q.positions, queuePosition{})
+				item := queueItem{at: now + ahead, seq: uint64(n), eventIndex: int32(n)}
 				q.push(item)
-				i, _ := slices.BinarySearchFunc(model, item, order)
+				i, _ := slices.BinarySearchFunc(model, item, compareQueueItems)
 				model = slices.Insert(model, i, item)
 			},
 			"look": func(t *rapid.T) {
-				at, ok := q.first()
+				at, ok := q.nextTime()
 				require.Equal(t, len(model) > 0, ok)
 				if ok {
 					require.Equal(t, model[0].at, at)
@@ -45,15 +45,15 @@ func TestQueueRunsInOrderOfTimeThenScheduling(t *testing.T) {
 					t.Skip("empty")
 				}
 				i := rapid.IntRange(0, len(model)-1).Draw(t, "which")
-				q.remove(model[i].n)
+				q.remove(model[i].eventIndex)
 				model = append(model[:i:i], model[i+1:]...)
 			},
-			"": func(t *rapid.T) { requireSound(t, &q, len(model)) },
+			"": func(t *rapid.T) { requireQueueInvariants(t, &q, len(model)) },
 		})
 	})
 }
 
-func order(a, b queueItem) int {
+func compareQueueItems(a, b queueItem) int {
 	if a.before(&b) {
 		return -1
 	}
@@ -61,12 +61,12 @@ func order(a, b queueItem) int {
 }
 
 // requireQueueInvariants checks the invariants that the queue maintains between calls.
-func requireSound(t *rapid.T, q *queue, length int) {
+func requireQueueInvariants(t *rapid.T, q *queue, length int) {
 	require.Equal(t, length, q.length)
 	found := len(q.near)
 	for i, item := range q.near {
-		require.EqualValues(t, inHeap, q.places[item.n].slot)
-		require.LessOrEqual(t, item.at>>finest, q.base>>finest)
+		require.EqualValues(t, inHeap, q.positions[item.eventIndex].slot)
+		require.LessOrEqual(t, item.at>>finestSlotShift, q.base>>finestSlotShift)
 		require.False(t, i > 0 && item.before(&q.near[(i-1)/4]), "a child before its parent")
 	}
 	for n := range q.wheels {
@@ -75,8 +75,8 @@ func requireSound(t *rapid.T, q *queue, length int) {
 			require.Equal(t, len(items) > 0, w.occupied>>i&1 == 1)
 			found += len(items)
 			for at, item := range items {
-				require.Equal(t, place{int32(n*slotCount + i), int32(at)}, q.places[item.n])
-				require.Greater(t, item.at>>finest, q.base>>finest)
+				require.Equal(t, queuePosition{int32(n*slotCount + i), int32(at)}, q.positions[item.eventIndex])
+				require.Greater(t, item.at>>finestSlotShift, q.base>>finestSlotShift)
 			}
 		}
 	}

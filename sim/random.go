@@ -19,14 +19,14 @@ func (k *Kernel) Rand(name string) *Stream {
 	s := k.streams[name]
 	if s == nil {
 		// Use a single allocation, because a machine's stream is rarely in the CPU cache when it is used.
-		of := &struct {
+		block := &struct {
 			stream Stream
 			rand   rand.Rand
 			pcg    rand.PCG
-		}{pcg: *rand.NewPCG(k.chance, xxhash.Sum64String(name))}
-		of.rand = *rand.New(&of.pcg)
-		of.stream = Stream{&of.rand, &of.pcg}
-		s = &of.stream
+		}{pcg: *rand.NewPCG(k.drawSeed, xxhash.Sum64String(name))}
+		block.rand = *rand.New(&block.pcg)
+		block.stream = Stream{&block.rand, &block.pcg}
+		s = &block.stream
 		k.streams[name] = s
 	}
 	return s
@@ -34,7 +34,7 @@ func (k *Kernel) Rand(name string) *Stream {
 
 // Reseed makes all future random draws derive from a new seed. Generated identifiers are not affected; see Seed.
 func (k *Kernel) Reseed(seed uint64) {
-	k.chance = seed
+	k.drawSeed = seed
 	for name, s := range k.streams { // any order: each stream is reseeded independently
 		s.source.Seed(seed, xxhash.Sum64String(name))
 	}
@@ -42,7 +42,7 @@ func (k *Kernel) Reseed(seed uint64) {
 
 // DrawSeed returns the seed that random draws currently derive from: the kernel's seed, or that of the last Reseed. It
 // is for callers that compute pseudo-random values themselves.
-func (k *Kernel) Chance() uint64 { return k.chance }
+func (k *Kernel) DrawSeed() uint64 { return k.drawSeed }
 
 // Between returns a uniformly distributed random duration in [low, high].
 func (s *Stream) Between(low, high time.Duration) time.Duration {

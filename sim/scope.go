@@ -89,29 +89,29 @@ func (s *Scope) Path() string {
 
 // After schedules fn to run after d of virtual time, unless the scope is killed or the timer is stopped first. The name
 // identifies the event in error messages.
-func (s *Scope) After(d time.Duration, what string, fn func()) Timer {
+func (s *Scope) After(d time.Duration, name string, fn func()) Timer {
 	if !s.alive {
 		return Timer{}
 	}
-	return s.kernel.schedule(s, s.kernel.now.Add(d), what, callback(fn))
+	return s.kernel.schedule(s, s.kernel.now.Add(d), name, callback(fn))
 }
 
 // AfterRun is like After but takes a Runner. It does not allocate.
-func (s *Scope) AfterRun(d time.Duration, what string, r Runner) Timer {
+func (s *Scope) AfterRun(d time.Duration, name string, r Runner) Timer {
 	if !s.alive {
 		return Timer{}
 	}
-	return s.kernel.schedule(s, s.kernel.now.Add(d), what, r)
+	return s.kernel.schedule(s, s.kernel.now.Add(d), name, r)
 }
 
 // AtRun is like AfterRun but takes an absolute time. A time in the past means now.
-func (s *Scope) AtRun(t Time, what string, r Runner) Timer {
-	return s.AfterRun(t.Sub(s.kernel.now), what, r)
+func (s *Scope) AtRun(t Time, name string, r Runner) Timer {
+	return s.AfterRun(t.Sub(s.kernel.now), name, r)
 }
 
 // At is like After but takes an absolute time. A time in the past means now.
-func (s *Scope) At(t Time, what string, fn func()) Timer {
-	return s.After(t.Sub(s.kernel.now), what, fn)
+func (s *Scope) At(t Time, name string, fn func()) Timer {
+	return s.After(t.Sub(s.kernel.now), name, fn)
 }
 
 // OnKill registers fn to be called when the scope is killed, after all of its descendants have been marked dead. Hooks
@@ -174,10 +174,10 @@ func (s *Scope) markDead(dead *[]*Scope) {
 	}
 	s.firstChild, s.lastChild = nil, nil
 	for p := s.procs.first; p != nil; p = p.next {
-		s.kernel.reap = append(s.kernel.reap, p)
+		s.kernel.toReap = append(s.kernel.toReap, p)
 	}
 	for _, due := range s.stash {
-		s.kernel.release(s.kernel.event(due.n))
+		s.kernel.release(s.kernel.event(due.eventIndex))
 	}
 	s.stash = nil
 	*dead = append(*dead, s)
@@ -240,10 +240,10 @@ func (t Timer) Stop() bool {
 	switch {
 	case k.closed:
 		return false
-	case k.queue.places[t.e.n].slot == stashed:
-		scope.stash = slices.DeleteFunc(scope.stash, func(due queueItem) bool { return due.n == t.e.n })
+	case k.queue.positions[t.e.index].slot == stashed:
+		scope.stash = slices.DeleteFunc(scope.stash, func(due queueItem) bool { return due.eventIndex == t.e.index })
 	default:
-		k.queue.remove(t.e.n)
+		k.queue.remove(t.e.index)
 	}
 	k.release(t.e)
 	return true

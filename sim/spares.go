@@ -2,14 +2,14 @@ package sim
 
 // FreeList recycles values to reduce garbage collection, which per-request objects would otherwise dominate. A value
 // may be put back only when nothing else refers to it. The zero FreeList is empty and ready to use.
-type Spares[T any] struct{ values []*T }
+type FreeList[T any] struct{ values []*T }
 
 // maxFreeListLen limits the size of a FreeList. A heuristic: more values are needed only during bursts, and the excess
 // is left to the garbage collector.
-const maxSpares = 1 << 10
+const maxFreeListLen = 1 << 10
 
 // Get returns a pointer to a zero value, reusing a recycled one if possible.
-func (s *Spares[T]) Take() *T {
+func (s *FreeList[T]) Get() *T {
 	n := len(s.values)
 	if n == 0 {
 		return new(T)
@@ -20,8 +20,8 @@ func (s *Spares[T]) Take() *T {
 }
 
 // Put zeroes a value and keeps it for reuse.
-func (s *Spares[T]) Give(value *T) {
-	if len(s.values) < maxSpares {
+func (s *FreeList[T]) Put(value *T) {
+	if len(s.values) < maxFreeListLen {
 		var zero T
 		*value = zero
 		s.values = append(s.values, value)

@@ -35,7 +35,7 @@ func (t Time) String() string {
 var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // SetEpoch sets the wall-clock time at virtual time 0. Call it before running any events.
-func (k *Kernel) Dated(at time.Time) { k.epoch = at.UTC() }
+func (k *Kernel) SetEpoch(at time.Time) { k.epoch = at.UTC() }
 
 // Wall returns the wall-clock time at virtual time t, without any clock skew.
 func (k *Kernel) Wall(t Time) time.Time { return k.epoch.Add(t.Duration()) }

@@ -75,23 +75,23 @@ type Event struct {
 //	MemberFailed           Name: the missing file, if that is the cause
 //	FailedScheduling       Name: why no node fits, without the preemption details; "" after an error
 type Details struct {
-	How       string // the variant of the Reason, in CamelCase
-	Name      string // a name that is not an API object, such as a container or taint
-	Count, Of int64
+	How          string // the variant of the Reason, in CamelCase
+	Name         string // a name that is not an API object, such as a container or taint
+	Count, Total int64
 }
 
 // Trace is the record of a run: all events in order, and a running digest of them.
 type Trace struct {
-	history history
-	flat    []Event             // the events decoded so far by Events
-	hash    hash.Cloner         // hash of the history's full chunks
-	steps   uint64              // the kernel's step count when the newest event was emitted
-	writes  []writes            // sorted ranges of revisions; restoring etcd may bump the revision by a billion
-	ends    map[EventID]EventID // maps an event that caused an outage to the event that ended it
+	history    history
+	decoded    []Event             // the events decoded so far by Events
+	hash       hash.Cloner         // hash of the history's full chunks
+	steps      uint64              // the kernel's step count when the newest event was emitted
+	writes     []writeRange        // sorted ranges of revisions; restoring etcd may bump the revision by a billion
+	recoveries map[EventID]EventID // maps an event that caused an outage to the event that ended it
 }
 
 // writeRange holds the trace events of the writes that created consecutive etcd revisions, starting at revision first.
-type writes struct {
+type writeRange struct {
 	first int64
 	ids   []EventID
 }
@@ -107,19 +107,19 @@ func (t *Trace) Len() int { return t.history.length }
 
 // Events returns all events in order. The slice must not be changed.
 func (t *Trace) Events() []Event {
-	if missing := t.Len() - len(t.flat); missing > 0 {
-		t.flat = t.history.appendFrom(EventID(len(t.flat)+1), slices.Grow(t.flat, missing))
+	if missing := t.Len() - len(t.decoded); missing > 0 {
+		t.decoded = t.history.appendFrom(EventID(len(t.decoded)+1), slices.Grow(t.decoded, missing))
 	}
-	return t.flat
+	return t.decoded
 }
 
 // StoryEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
 // a large run this is a small fraction of the trace.
-func (t *Trace) Told() []Event {
+func (t *Trace) StoryEvents() []Event {
 	var ids []EventID
 	for id := EventID(1); id <= EventID(t.Len()); id++ {
 		if t.history.level(id) >= Story {
-			if since := t.history.at(id).Since; since != 0 {
+			if since := t.history.event(id).Since; since != 0 {
 				ids = append(ids, since)
 			}
 			ids = append(ids, id)
@@ -129,13 +129,13 @@ func (t *Trace) Told() []Event {
 	ids = slices.Compact(ids)
 	events := make([]Event, len(ids))
 	for i, id := range ids {
-		events[i] = t.history.at(id)
+		events[i] = t.history.event(id)
 	}
 	return events
 }
 
 // Event returns the event with the given ID, which must be between 1 and Len.
-func (t *Trace) Event(id EventID) Event { return t.history.at(id) }
+func (t *Trace) Event(id EventID) Event { return t.history.event(id) }
 
 // TimeOf is a cheaper equivalent of Event(id).T.
 func (t *Trace) TimeOf(id EventID) Time { return t.history.time(id) }
@@ -145,20 +145,20 @@ func (t *Trace) Digest() string {
 	h, err := t.hash.Clone()
 	Assert(err == nil, "SHA-256 cannot be copied: %v", err)
 	if t.Len()%chunkSize != 0 {
-		t.history.hash(h, t.steps)
+		t.history.hashLastChunk(h, t.steps)
 	}
-	t.history.hashTexts(h)
+	t.history.hashInterned(h)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
 // RecordWrite records that event id is the write that created the given etcd revision.
-func (t *Trace) Wrote(revision int64, id EventID) {
+func (t *Trace) RecordWrite(revision int64, id EventID) {
 	const gap = 1 << 10 // the number of skipped revisions that a range may be padded with
-	w := t.writesAround(revision, gap)
+	w := t.findWriteRange(revision, gap)
 	if w == nil {
-		t.writes = append(t.writes, writes{first: revision})
-		slices.SortFunc(t.writes, func(a, b writes) int { return cmp.Compare(a.first, b.first) })
-		w = t.writesAround(revision, gap)
+		t.writes = append(t.writes, writeRange{first: revision})
+		slices.SortFunc(t.writes, func(a, b writeRange) int { return cmp.Compare(a.first, b.first) })
+		w = t.findWriteRange(revision, gap)
 	}
 	for w.first+int64(len(w.ids)) <= revision {
 		w.ids = append(w.ids, 0)
@@ -169,7 +169,7 @@ func (t *Trace) Wrote(revision int64, id EventID) {
 // WriteOf returns the event of the write that created the given revision, or 0 if there is none. It propagates causes
 // through the API: a component that reacts to an object calls Because(WriteOf(resourceVersion)).
 func (t *Trace) WriteOf(revision int64) EventID {
-	if w := t.writesAround(revision, 0); w != nil {
+	if w := t.findWriteRange(revision, 0); w != nil {
 		return w.ids[revision-w.first]
 	}
 	return 0
@@ -177,7 +177,7 @@ func (t *Trace) WriteOf(revision int64) EventID {
 
 // findWriteRange returns the range that contains revision or that ends fewer than gap revisions before it, or nil if
 // there is none.
-func (t *Trace) writesAround(revision, gap int64) *writes {
+func (t *Trace) findWriteRange(revision, gap int64) *writeRange {
 	for i := len(t.writes) - 1; i >= 0; i-- { // search backward, since most lookups are for recent revisions
 		if w := &t.writes[i]; revision >= w.first {
 			if revision < w.first+int64(len(w.ids))+gap {
@@ -190,19 +190,19 @@ func (t *Trace) writesAround(revision, gap int64) *writes {
 }
 
 // RecordRecovery records that the outage caused by the event lost was ended by the event by.
-func (t *Trace) Ended(lost, by EventID) {
-	if t.ends == nil {
-		t.ends = map[EventID]EventID{}
+func (t *Trace) RecordRecovery(lost, by EventID) {
+	if t.recoveries == nil {
+		t.recoveries = map[EventID]EventID{}
 	}
-	t.ends[lost] = by
+	t.recoveries[lost] = by
 }
 
 // RecoveryOf returns the event that ended the outage that the given event is part of, or 0 if unknown. It follows the
 // chain of causes to the first event with a recorded recovery. This is used to explain recoveries, which have no direct
 // cause of their own.
-func (t *Trace) EndOf(id EventID) EventID {
+func (t *Trace) RecoveryOf(id EventID) EventID {
 	for id != 0 {
-		if end := t.ends[id]; end != 0 {
+		if end := t.recoveries[id]; end != 0 {
 			return end
 		}
 		cause := t.Event(id).Cause
@@ -235,7 +235,7 @@ func (s *Scope) Emit(e Event) EventID {
 	t.history.add(&e)
 	e.Seq, t.steps = EventID(t.Len()), k.steps
 	if t.Len()%chunkSize == 0 {
-		t.history.hash(t.hash, t.steps)
+		t.history.hashLastChunk(t.hash, t.steps)
 	}
 	for _, fn := range k.observers {
 		fn(e)

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProcessBegunByACallbackCostsNoEventWhereItNeverWaits(t *testing.T) {
+func TestGoInlineNeedsNoEventIfProcessNeverBlocks(t *testing.T) {
 	k := newKernel(t)
 	var got []string
 	k.Root().After(time.Second, "callback", func() {
 		k.Because(7)
-		k.Root().Begin("process", func(p *Proc) {
+		k.Root().GoInline("process", func(p *Proc) {
 			p.Because(8)
 			got = append(got, "body")
 		})
@@ -25,32 +25,32 @@ func TestProcessBegunByACallbackCostsNoEventWhereItNeverWaits(t *testing.T) {
 }
 
 // countingTask is a Task that yields once and counts its completed runs.
-type waits struct{ times int }
+type countingTask struct{ runs int }
 
-func (w *waits) Run(p *Proc) {
+func (w *countingTask) Run(p *Proc) {
 	p.Sleep(0)
-	w.times++
+	w.runs++
 }
 
-func TestProcessesBegunByCallbacksTakeNoMemoryOfTheirOwn(t *testing.T) {
+func TestGoTaskInlineDoesNotAllocate(t *testing.T) {
 	k := newKernel(t)
 	scope := k.Root().Child("scope")
-	task := &waits{}
-	begin := func() { scope.BeginRun("waits", task) }
-	defer func() { require.Equal(t, 101, task.times) }()
+	task := &countingTask{}
+	begin := func() { scope.GoTaskInline("waits", task) }
+	defer func() { require.Equal(t, 101, task.runs) }()
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		scope.After(0, "callback", begin)
 		_ = k.RunUntil(k.Now())
 	}))
 }
 
-func TestProcessBegunAfterOneThatKilledItsScopeLives(t *testing.T) {
+func TestInlineProcessSurvivesPredecessorThatKilledItsScope(t *testing.T) {
 	k := newKernel(t)
 	done := false
 	k.Root().After(0, "callback", func() {
 		scope := k.Root().Child("scope")
-		scope.Begin("kills", func(*Proc) { scope.Kill("for the test") })
-		k.Root().Begin("lives", func(p *Proc) {
+		scope.GoInline("kills", func(*Proc) { scope.Kill("for the test") })
+		k.Root().GoInline("lives", func(p *Proc) {
 			p.Sleep(time.Second)
 			done = true
 		})
@@ -59,16 +59,16 @@ func TestProcessBegunAfterOneThatKilledItsScopeLives(t *testing.T) {
 	require.True(t, done)
 }
 
-func TestProcessBegunByAProcessOrInAFrozenScopeGoesThroughTheQueue(t *testing.T) {
+func TestGoInlineIsQueuedFromProcessOrInFrozenScope(t *testing.T) {
 	k := newKernel(t)
 	frozen := k.Root().Child("frozen")
 	var got []string
 	k.Root().Go("outer", func(p *Proc) {
-		k.Root().Begin("inner", func(*Proc) { got = append(got, "inner") })
+		k.Root().GoInline("inner", func(*Proc) { got = append(got, "inner") })
 		got = append(got, "outer")
 	})
 	frozen.Freeze()
-	k.Root().After(0, "callback", func() { frozen.Begin("later", func(*Proc) { got = append(got, "later") }) })
+	k.Root().After(0, "callback", func() { frozen.GoInline("later", func(*Proc) { got = append(got, "later") }) })
 	k.Root().After(time.Second, "thaw", frozen.Thaw)
 	require.NoError(t, k.RunUntil(0))
 	require.Equal(t, []string{"outer", "inner"}, got)
@@ -76,7 +76,7 @@ func TestProcessBegunByAProcessOrInAFrozenScopeGoesThroughTheQueue(t *testing.T)
 	require.Equal(t, []string{"outer", "inner", "later"}, got)
 }
 
-func TestFutureHandedOverByACallbackLetsTheProcessGoOnAtOnce(t *testing.T) {
+func TestResolveInlineResumesWaiterImmediately(t *testing.T) {
 	k := newKernel(t)
 	scope := k.Root().Child("scope")
 	var answer, never Future[int]
@@ -89,19 +89,19 @@ func TestFutureHandedOverByACallbackLetsTheProcessGoOnAtOnce(t *testing.T) {
 		got = append(got, -1)
 	})
 	scope.After(time.Second, "answer", func() {
-		answer.Hand(5, nil)
+		answer.ResolveInline(5, nil)
 		require.Equal(t, []int{5}, got)
 	})
 	scope.After(2*time.Second, "end", func() {
 		scope.Kill("test")
-		never.Hand(0, nil)
+		never.ResolveInline(0, nil)
 	})
 	runAll(t, k)
 	require.Equal(t, []int{5}, got, "nothing of a dead scope goes on")
 	require.Equal(t, uint64(3), k.Steps())
 }
 
-func TestFutureHandedOverByAProcessOrToSeveralGoesThroughTheQueue(t *testing.T) {
+func TestResolveInlineIsQueuedFromProcessOrWithSeveralWaiters(t *testing.T) {
 	k := newKernel(t)
 	var one, both Future[int]
 	var got []string
@@ -115,10 +115,10 @@ func TestFutureHandedOverByAProcessOrToSeveralGoesThroughTheQueue(t *testing.T) 
 	wait("second", &both)
 	wait("third", &both)
 	k.Root().Go("gives", func(*Proc) {
-		one.Hand(1, nil)
+		one.ResolveInline(1, nil)
 		got = append(got, "gave")
 	})
-	k.Root().After(time.Second, "gives", func() { both.Hand(1, nil) })
+	k.Root().After(time.Second, "gives", func() { both.ResolveInline(1, nil) })
 	runAll(t, k)
 	require.Equal(t, []string{"gave", "first", "second", "third"}, got)
 }

@@ -55,14 +55,14 @@ type Cluster struct {
 	t          testing.TB
 	server     *serve.Server
 	session    *session.Session
-	typed      chan func() (ended bool) // passes the next command to the simulation goroutine, which polls it until it has ended
+	commands   chan func() (ended bool) // passes the next command to the simulation goroutine, which polls it until it has ended
 	stopped    chan struct{}            // closed when the simulation has stopped
 }
 
 // Start starts a cluster that is shut down when the test ends. If it cannot be started, the test fails immediately.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, typed: make(chan func() bool, 1), stopped: make(chan struct{})}
+	c := &Cluster{t: t, commands: make(chan func() bool, 1), stopped: make(chan struct{})}
 	var err error
 	c.session, err = openSession(o)
 	if err != nil {
@@ -73,14 +73,14 @@ func Start(t testing.TB, o Options) *Cluster {
 		c.session.Close()
 		t.Fatal(err)
 	}
-	c.Kubeconfig, c.Env = c.server.Folder.Kubeconfig, c.server.Folder.ForTests()
+	c.Kubeconfig, c.Env = c.server.ClientConfig.Kubeconfig, c.server.ClientConfig.TestEnv()
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer close(c.stopped)
 		var running func() bool
 		c.server.Run(ctx, max(cmp.Or(o.Speed, 1), 0), func() {
-			if running == nil && len(c.typed) > 0 {
-				running = <-c.typed
+			if running == nil && len(c.commands) > 0 {
+				running = <-c.commands
 			}
 			if running != nil && running() {
 				running = nil
@@ -94,7 +94,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	t.Cleanup(func() {
 		stop()
 		<-c.stopped
-		c.end(o.Save)
+		c.shutdown(o.Save)
 	})
 	return c
 }
@@ -107,7 +107,7 @@ func openSession(o Options) (*session.Session, error) {
 	}
 	options := moment.Options
 	options.Set = slices.Concat(options.Set, o.Set)
-	loaded, err := ksim.Load(options.Word, options.Set...)
+	loaded, err := ksim.Load(options.ScenarioName, options.Set...)
 	if err != nil {
 		return nil, err
 	}
@@ -115,20 +115,20 @@ func openSession(o Options) (*session.Session, error) {
 	// scenario that sets the clock or replays recorded clients keeps its own.
 	if parsed := load.Unwrap(loaded); o.Speed >= 0 && parsed.Cluster.Clock.IsZero() && parsed.Messages == nil {
 		options.Set = append(options.Set, "clock="+time.Now().Add(-options.At).UTC().Format(time.RFC3339))
-		loaded, err = ksim.Load(options.Word, options.Set...)
+		loaded, err = ksim.Load(options.ScenarioName, options.Set...)
 		if err != nil {
 			return nil, err
 		}
 	}
 	parsed := load.Unwrap(loaded)
-	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.OwnSeed, parsed.OwnSeed()))
-	options.Script = true
-	options.Untold = true
-	options.Judged = true
+	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.ExplicitSeed, parsed.DefaultSeed()))
+	options.NonInteractive = true
+	options.DiscardHistory = true
+	options.CheckExpectations = true
 	return session.New(parsed, options)
 }
 
-func (c *Cluster) end(save string) {
+func (c *Cluster) shutdown(save string) {
 	defer c.session.Close()
 	c.server.Close()
 	if save != "" {
@@ -136,7 +136,7 @@ func (c *Cluster) end(save string) {
 			c.t.Error(err)
 		}
 	}
-	for _, e := range c.session.Conclude().Expectations {
+	for _, e := range c.session.RunToEnd().Expectations {
 		if e.Verdict == runner.Fail {
 			c.t.Errorf("the scenario expects %q: %s", e.Name, e.Evidence())
 		}
@@ -158,13 +158,13 @@ func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer
 	status, begun := make(chan int), false
-	c.typed <- func() bool {
+	c.commands <- func() bool {
 		if f := c.session; !begun {
-			f.Terminal, begun = &shell.Live{Stdout: &out, Stderr: &out}, true
-			f.TypeBeside(command)
+			f.Terminal, begun = &shell.LiveIO{Stdout: &out, Stderr: &out}, true
+			f.TypeAlongsideSteps(command)
 		} else if !f.Busy() {
 			f.Terminal = nil
-			status <- f.Exit()
+			status <- f.ExitStatus()
 			return true
 		}
 		return false

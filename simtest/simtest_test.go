@@ -14,7 +14,7 @@ func readMetric(name string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
-func TestTheImporterKeepsItsGarbageCollector(t *testing.T) {
+func TestStartDoesNotChangeGCSettings(t *testing.T) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		t.Skip("the environment configures the garbage collector")
 	}

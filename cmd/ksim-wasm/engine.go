@@ -52,20 +52,20 @@ type mouse struct {
 
 // reply is a message to the page. Unset fields are unchanged.
 type reply struct {
-	Ready  bool             `json:"ready,omitempty"`  // the engine now accepts requests
-	Lines  map[int][][2]any `json:"lines,omitempty"`  // changed screen lines by row, each as a list of [tone, text] pairs
-	Link   string           `json:"link,omitempty"`   // link to the moment currently shown
-	Typed  string           `json:"typed,omitempty"`  // the drill session so far, in the format that ksim grade reads
-	Grade  *grade           `json:"grade,omitempty"`  // the drill's grade, once it is available
-	Copied string           `json:"copied,omitempty"` // text to copy to the clipboard
-	Left   bool             `json:"left,omitempty"`   // the user has quit
-	Wrong  string           `json:"wrong,omitempty"`  // error message of a failed request
-	Of     string           `json:"of,omitempty"`     // the moment that Film was requested for
-	Film   *pages.Film      `json:"film,omitempty"`
-	Digest string           `json:"digest,omitempty"` // digest of the run that Film shows
+	Ready        bool             `json:"ready,omitempty"`  // the engine now accepts requests
+	Lines        map[int][][2]any `json:"lines,omitempty"`  // changed screen lines by row, each as a list of [tone, text] pairs
+	Link         string           `json:"link,omitempty"`   // link to the moment currently shown
+	SavedSession string           `json:"typed,omitempty"`  // the drill session so far, in the format that ksim grade reads
+	Grade        *grade           `json:"grade,omitempty"`  // the drill's grade, once it is available
+	Copied       string           `json:"copied,omitempty"` // text to copy to the clipboard
+	Quit         bool             `json:"left,omitempty"`   // the user has quit
+	Wrong        string           `json:"wrong,omitempty"`  // error message of a failed request
+	FilmMoment   string           `json:"of,omitempty"`     // the moment that Film was requested for
+	Film         *pages.Film      `json:"film,omitempty"`
+	Digest       string           `json:"digest,omitempty"` // digest of the run that Film shows
 
-	Cluster *about       `json:"cluster,omitempty"` // summary of the cluster dump that was read
-	Case    *whatif.Case `json:"case,omitempty"`    // result of the simulated failure
+	Cluster *clusterSummary `json:"cluster,omitempty"` // summary of the cluster dump that was read
+	Case    *whatif.Case    `json:"case,omitempty"`    // result of the simulated failure
 }
 
 type grade struct {
@@ -74,7 +74,7 @@ type grade struct {
 }
 
 // clusterSummary summarizes the dump of a real cluster.
-type about struct {
+type clusterSummary struct {
 	Nodes       int      `json:"nodes"`
 	Pods        int      `json:"pods"`
 	Losses      []string `json:"losses"` // failures that can be simulated, largest first
@@ -107,47 +107,47 @@ func main() {
 	post(reply{Ready: true})
 	e := &engine{requests: requests, size: [2]int{100, 30}}
 	for {
-		e.take(<-requests)
-		for e.next.Open != "" {
-			e.open(e.next)
+		e.handleRequest(<-requests)
+		for e.pendingOpen.Open != "" {
+			e.open(e.pendingOpen)
 		}
 	}
 }
 
 // engine handles the page's requests and displays one session at a time.
 type engine struct {
-	requests chan request
-	size     [2]int
-	next     request // pending request to open another session
-	shown    [][]cockpit.Piece
-	cluster  *dump.Dump // the cluster dump supplied by the user
-	link     string
-	session  *session.Session
-	graded   *drill.Result // the drill result already sent to the page
+	requests    chan request
+	size        [2]int
+	pendingOpen request // pending request to open another session
+	sentLines   [][]cockpit.Span
+	cluster     *dump.Dump // the cluster dump supplied by the user
+	link        string
+	session     *session.Session
+	sentResult  *drill.Result // the drill result already sent to the page
 }
 
 // handleRequest handles a request that does not need an open session.
-func (e *engine) take(r request) {
+func (e *engine) handleRequest(r request) {
 	switch {
 	case r.Open != "":
-		e.next = r
+		e.pendingOpen = r
 	case r.Size != [2]int{}:
-		e.size, e.shown = r.Size, nil
+		e.size, e.sentLines = r.Size, nil
 	case r.Film != "":
-		answer(func() (reply, error) { return film(r.Film) })
+		respond(func() (reply, error) { return buildFilm(r.Film) })
 	case r.Cluster != "":
-		answer(func() (reply, error) { return e.read(r.Cluster) })
+		respond(func() (reply, error) { return e.loadCluster(r.Cluster) })
 	case r.Lose != "" && e.cluster != nil:
-		answer(func() (reply, error) {
+		respond(func() (reply, error) {
 			const look = 10 * time.Minute // same duration as in ksim whatif
-			result, err := whatif.Play(e.cluster, whatif.Event{Set: "lose", To: r.Lose}, look, nil)
+			result, err := whatif.Simulate(e.cluster, whatif.Disruption{Action: "lose", Target: r.Lose}, look, nil)
 			return reply{Case: result}, err
 		})
 	}
 }
 
 // respond posts the reply that find returns, or its error.
-func answer(find func() (reply, error)) {
+func respond(find func() (reply, error)) {
 	err := cli.Safely(func() error {
 		r, err := find()
 		if err != nil {
@@ -163,8 +163,8 @@ func answer(find func() (reply, error)) {
 
 // loadCluster parses a cluster dump and lists the failures that can be simulated: zones first, then control plane
 // nodes, then workers.
-func (e *engine) read(text string) (reply, error) {
-	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.SideBySide})
+func (e *engine) loadCluster(text string) (reply, error) {
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{Each: cli.ParallelFor})
 	if err != nil {
 		return reply{}, err
 	}
@@ -173,52 +173,52 @@ func (e *engine) read(text string) (reply, error) {
 	}
 	const most = 40 // maximum number of workers listed. A heuristic: more than a user will browse.
 	e.cluster = d
-	losses := slices.Concat(d.Zones(), d.Masters(), d.Workers(most))
-	return reply{Cluster: &about{Nodes: d.Nodes(), Pods: d.Pods, Losses: losses, NotModelled: d.NotModelled}}, nil
+	losses := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.Workers(most))
+	return reply{Cluster: &clusterSummary{Nodes: d.Nodes(), Pods: d.Pods, Losses: losses, NotModelled: d.NotModelled}}, nil
 }
 
 // buildFilm runs a scenario up to the given moment and returns the playback data.
-func film(word string) (reply, error) {
+func buildFilm(word string) (reply, error) {
 	loaded, err := (&cli.Request{}).LoadPart(word)
 	if err != nil {
 		return reply{}, err
 	}
 	in := loaded[0]
-	run, err := story.Play(in.Scenario, in.Moment.Seed, runner.Options{Until: in.Moment.At})
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{Until: in.Moment.At})
 	if err != nil {
 		return reply{}, err
 	}
-	run.Clean()
-	return reply{Of: word, Film: pages.FilmOf(run).Tell(run), Digest: run.Result.Digest}, nil
+	run.Sanitize()
+	return reply{FilmMoment: word, Film: pages.NewFilm(run).AddStory(run), Digest: run.Result.Digest}, nil
 }
 
 // open displays a session until the user quits or opens another one.
 func (e *engine) open(r request) {
-	e.next = request{}
+	e.pendingOpen = request{}
 	err := cli.Safely(func() error {
 		for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 			if err := os.WriteFile(name, []byte(r.Files[name]), 0o644); err != nil {
 				return err
 			}
 		}
-		s, err := (&cli.Driver{Student: r.Student, Exam: r.Exam, Watched: r.Watched}).Play(r.Open)
+		s, err := (&cli.SessionOptions{Student: r.Student, Exam: r.Exam, WatchOnly: r.Watched}).OpenMoment(r.Open)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		c := cockpit.New(s, cockpit.ReaderOf(s, false)) // no questions here: the site's lesson pages ask them
-		e.shown, e.link, e.session = nil, "", s
-		return cockpit.Drive(c, e.requests, nil, func(r request) { e.act(c, r) }, func() { e.show(c) })
+		c := cockpit.New(s, cockpit.OptionsFor(s, false)) // no questions here: the site's lesson pages ask them
+		e.sentLines, e.link, e.session = nil, "", s
+		return cockpit.RunEventLoop(c, e.requests, nil, func(r request) { e.handleInput(c, r) }, func() { e.sendScreen(c) })
 	})
 	switch {
 	case err != nil:
 		post(reply{Wrong: err.Error()})
-	case e.next.Open == "":
-		post(reply{Left: true})
+	case e.pendingOpen.Open == "":
+		post(reply{Quit: true})
 	}
 }
 
-func (e *engine) act(c *cockpit.Cockpit, r request) {
+func (e *engine) handleInput(c *cockpit.Cockpit, r request) {
 	switch {
 	case r.Key != "":
 		c.Key(r.Key)
@@ -229,18 +229,18 @@ func (e *engine) act(c *cockpit.Cockpit, r request) {
 	case r.Mouse != nil:
 		c.Mouse(r.Mouse.X, r.Mouse.Y, r.Mouse.Wheel)
 	default:
-		if e.take(r); r.Open != "" {
-			c.Leave()
+		if e.handleRequest(r); r.Open != "" {
+			c.Close()
 		}
 	}
 }
 
 // sendScreen sends the changed screen lines to the page.
-func (e *engine) show(c *cockpit.Cockpit) {
-	lines := c.Pieces(e.size[0], e.size[1])
-	now := reply{Lines: map[int][][2]any{}, Copied: c.Copied()}
+func (e *engine) sendScreen(c *cockpit.Cockpit) {
+	lines := c.RenderSpans(e.size[0], e.size[1])
+	now := reply{Lines: map[int][][2]any{}, Copied: c.TakeClipboard()}
 	for y, line := range lines {
-		if y < len(e.shown) && slices.Equal(line, e.shown[y]) {
+		if y < len(e.sentLines) && slices.Equal(line, e.sentLines[y]) {
 			continue
 		}
 		pieces := [][2]any{}
@@ -249,15 +249,15 @@ func (e *engine) show(c *cockpit.Cockpit) {
 		}
 		now.Lines[y] = pieces
 	}
-	if link := c.Link(); c.Still() && link != e.link {
+	if link := c.Link(); c.IsIdle() && link != e.link {
 		if e.link, now.Link = link, link; e.session.Drill != nil {
-			now.Typed = string(e.session.Save())
+			now.SavedSession = string(e.session.Save())
 		}
 	}
-	if d := e.session.Drill; d != nil && d.Result != nil && d.Result != e.graded {
-		e.graded, now.Grade = d.Result, &grade{d.Result.Score, d.Result.Max}
+	if d := e.session.Drill; d != nil && d.Result != nil && d.Result != e.sentResult {
+		e.sentResult, now.Grade = d.Result, &grade{d.Result.Score, d.Result.Max}
 	}
-	if e.shown = lines; len(now.Lines) > 0 || now.Copied != "" || now.Link != "" || now.Grade != nil {
+	if e.sentLines = lines; len(now.Lines) > 0 || now.Copied != "" || now.Link != "" || now.Grade != nil {
 		post(now)
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // The suggested repair command is one that a Kubernetes operator would use, and it restores the cluster to health.
-func TestAdviceMendsTheCluster(t *testing.T) {
+func TestSuggestedFixRepairsCluster(t *testing.T) {
 	for _, c := range []struct {
 		scenario, does, after, advises string
 		quick                          bool
@@ -44,14 +44,14 @@ func TestAdviceMendsTheCluster(t *testing.T) {
 			f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1})
 			require.NoError(t, err)
 			defer f.Close()
-			f.Advance(loaded[0].Moment.At, never)
+			f.Advance(loaded[0].Moment.At, neverStop)
 			if c.does != "" {
 				f.Type(c.does)
 				after, err := time.ParseDuration(c.after)
 				require.NoError(t, err)
-				f.Advance(f.Now()+after, never)
+				f.Advance(f.Now()+after, neverStop)
 			}
-			for !f.Prepare(f.Now(), never) {
+			for !f.Prepare(f.Now(), neverStop) {
 				continue
 			}
 			if c.advises == "" {

@@ -25,12 +25,12 @@ var commandLine = regexp.MustCompile("(?m)(?:^go run [.]/cmd/ksim|(?:`|^ *[$] )k
 
 // TestDocumentedCommandsExist checks that every ksim command and flag shown in the documentation exists.
 func TestDocumentedCommandsExist(t *testing.T) {
-	for document, text := range documents(t) {
+	for document, text := range readDocuments(t) {
 		for _, line := range commandsIn(text) {
-			root := newRootCommand(quiet())
+			root := newRootCommand(bufferedStreams())
 			root.InitDefaultHelpCmd()
 			root.InitDefaultCompletionCmd()
-			command, rest, err := root.Find(wordsOf(line))
+			command, rest, err := root.Find(splitWords(line))
 			if !assert.NoError(t, err, "%s: ksim %s", document, line) || command == root {
 				continue
 			}
@@ -45,7 +45,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 }
 
 // splitWords returns the unquoted words of a shell command, up to the first pipe or redirection.
-func wordsOf(command string) []string {
+func splitWords(command string) []string {
 	var words []string
 	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool { // The parser returns an error at a pipe, which is ignored.
 		word, err := expand.Literal(nil, w)
@@ -73,7 +73,7 @@ func assertScenarioExists(t *testing.T, command, name, document string) {
 }
 
 // readDocuments returns the text of all documents, keyed by path relative to the repository root.
-func documents(t *testing.T) map[string]string {
+func readDocuments(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
 	for _, pattern := range []string{"README.md", "docs/*.md", "docs/guide/*.md"} {
@@ -91,7 +91,7 @@ func documents(t *testing.T) map[string]string {
 	return texts
 }
 
-var block = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
+var codeBlockPattern = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
 // commandsIn returns the ksim commands shown in a document, both inline and in code blocks.
 func commandsIn(text string) []string {
@@ -99,7 +99,7 @@ func commandsIn(text string) []string {
 	for _, match := range commandLine.FindAllStringSubmatch(text, -1) {
 		lines = append(lines, match[1])
 	}
-	for _, match := range block.FindAllStringSubmatch(text, -1) {
+	for _, match := range codeBlockPattern.FindAllStringSubmatch(text, -1) {
 		for line := range strings.Lines(match[2]) {
 			if command, ok := strings.CutPrefix(line, "ksim "); ok && match[1] == "" {
 				lines = append(lines, strings.TrimSpace(command))
@@ -110,13 +110,13 @@ func commandsIn(text string) []string {
 }
 
 // bufferedStreams returns non-terminal streams with empty input and in-memory output.
-func quiet() *cli.Streams {
+func bufferedStreams() *cli.Streams {
 	return &cli.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{},
 		Getenv: func(string) string { return "" }}
 }
 
 // loadScenario loads the scenario that a command-line argument refers to.
-func loadOne(word string) (cli.Input, error) {
+func loadScenario(word string) (cli.Input, error) {
 	loaded, err := cli.LoadMoments([]string{word})
 	if err != nil {
 		return cli.Input{}, err
@@ -125,7 +125,7 @@ func loadOne(word string) (cli.Input, error) {
 }
 
 // scenarioText returns the YAML source of the named scenario.
-func textOf(word string) string {
+func scenarioText(word string) string {
 	from, err := cli.Find(word)
 	if err != nil {
 		panic(err)
@@ -134,10 +134,10 @@ func textOf(word string) string {
 }
 
 // runKsim runs ksim, requires the given exit status, and returns stdout followed by stderr.
-func runs(t *testing.T, status int, args ...string) string {
+func runKsim(t *testing.T, status int, args ...string) string {
 	t.Helper()
 	var out, errors bytes.Buffer
-	s := quiet()
+	s := bufferedStreams()
 	s.Out, s.Err = &out, &errors
 	require.Equal(t, status, Main(args, s), "%v: %s", args, errors.String())
 	return out.String() + errors.String()
@@ -179,7 +179,7 @@ expect:
 	file := t.TempDir() + "/examples.yaml"
 	require.NoError(t, os.WriteFile(file, []byte(scenario), 0o644))
 	var out bytes.Buffer
-	streams := quiet()
+	streams := bufferedStreams()
 	streams.Out, streams.Err = &out, &out
 	assert.Equal(t, cli.ExitOK, Main([]string{"run", file}, streams), out.String())
 }

@@ -59,9 +59,9 @@ classroom50.`,
 // newGradeWorkerCommand returns the hidden command that ksim grade starts for each session.
 func newGradeWorkerCommand(s *cli.Streams) *cobra.Command {
 	return &cobra.Command{
-		Use:    grading.Worker,
+		Use:    grading.WorkerCommand,
 		Hidden: true,
 		Args:   cli.CheckArgs,
-		RunE:   cli.RunE(s, grading.Work),
+		RunE:   cli.RunE(s, grading.RunWorker),
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // powerOnDrill is a drill whose task is to power a machine back on.
-const switchedOn = `ksim: 1
+const powerOnDrill = `ksim: 1
 name: small
 cluster: {topology: single, workers: 2}
 vary: {victim: [worker-1, worker-2]}
@@ -27,26 +27,26 @@ harm: [{name: the master stays on, points: 2, always: 'machines["cp-1"].up'}]
 `
 
 // gradeSubmissions writes the submissions to a directory, grades them against the drill, and returns the output.
-func grade(t *testing.T, drill string, handedIn map[string]string, flags ...string) string {
+func gradeSubmissions(t *testing.T, drill string, submissions map[string]string, flags ...string) string {
 	t.Helper()
 	dir := t.TempDir()
 	scenario := filepath.Join(dir, "small.yaml")
 	require.NoError(t, os.WriteFile(scenario, []byte(drill), 0o644))
 	folder := filepath.Join(dir, "submissions")
 	require.NoError(t, os.Mkdir(folder, 0o755))
-	for name, text := range handedIn {
+	for name, text := range submissions {
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644))
 	}
 	var out, notes bytes.Buffer
-	s := quiet()
+	s := bufferedStreams()
 	s.Out, s.Err = &out, &notes
 	require.Equal(t, cli.ExitOK, Main(append([]string{"grade", scenario, folder}, flags...), s), notes.String())
 	return out.String()
 }
 
 // One student's submission does not affect the other grades, even if it contains a typo or cannot be parsed.
-func TestEachSessionIsGradedForItself(t *testing.T) {
-	out := grade(t, switchedOn, map[string]string{
+func TestSessionsAreGradedIndependently(t *testing.T) {
+	out := gradeSubmissions(t, powerOnDrill, map[string]string{
 		"ann.sh":    "fault start worker-1 worker-2",
 		"bob.sh":    "fault strat worker-1",
 		"cyd.sh":    "fault crash cp-1; sleep 1; fault start cp-1\nfault start worker-1 worker-2",
@@ -71,18 +71,18 @@ func TestEachSessionIsGradedForItself(t *testing.T) {
 
 // The grade table flags submissions that are incomplete or are not real sessions. A script does not need to end with
 // "done".
-func TestWhatIsOddInAFileIsTold(t *testing.T) {
+func TestIncompleteSubmissionsAreFlagged(t *testing.T) {
 	const begun = "ksim: 1\ndrill: small\ntyped:\n  - fault start worker-1 worker-2\n"
 	const cutOff, nothing = "does not end with done", "no command was typed"
 	files := map[string]string{"ann": begun + "  - done\n", "bob": begun, "cyd": begun + "  - run: do",
 		"dan": "I could not do it", "eve": "I couldn't do it", "fay": begun + "  - run: done\n    at: 3",
 		"gil": "fault start worker-1", "hal": "ksim: 1\ndrill: small\ntyped: [hint, done]", "ida": begun + "  - exit\n",
-		"jon": switchedOn, "kim": begun + "  - run: kubectl get pods\n    at: 99m"}
+		"jon": powerOnDrill, "kim": begun + "  - run: kubectl get pods\n    at: 99m"}
 	handedIn := map[string]string{}
 	for student, text := range files {
 		handedIn[student+".yaml"] = text
 	}
-	out := grade(t, switchedOn, handedIn)
+	out := gradeSubmissions(t, powerOnDrill, handedIn)
 	for student, want := range map[string]string{"ann": "", "bob": cutOff, "cyd": cutOff, "gil": "", "ida": "",
 		"dan": "no line of this text is a command", "eve": "no line of this text is a command",
 		"fay": "the file is damaged: line 6: at: ", "hal": nothing, "jon": "this file is a drill", "kim": cutOff} {
@@ -114,7 +114,7 @@ then: [{run: 'if [ $((RANDOM % 2)) = 0 ]; then fault crash worker-1; fi'}]
 		handedIn[student+".sh"] = "kubectl get nodes"
 	}
 	passed := func(seeds string) int {
-		return strings.Count(grade(t, lucky, handedIn, "-o", "csv", "--seeds", seeds), ",1,1,true,")
+		return strings.Count(gradeSubmissions(t, lucky, handedIn, "-o", "csv", "--seeds", seeds), ",1,1,true,")
 	}
 	once := passed("1")
 	assert.Positive(t, once, "some are lucky once")
@@ -124,9 +124,9 @@ then: [{run: 'if [ $((RANDOM % 2)) = 0 ]; then fault crash worker-1; fi'}]
 
 // TestResourceLimitFailsOnlyOffendingSession checks that a worker that exceeds its memory limit is killed while the
 // other sessions are still graded.
-func TestASessionThatTakesTooMuchCostsItsAuthor(t *testing.T) {
+func TestResourceLimitFailsOnlyOffendingSession(t *testing.T) {
 	thorough.Skip(t)
-	out := grade(t, switchedOn, map[string]string{"ann.sh": "fault start worker-1 worker-2",
+	out := gradeSubmissions(t, powerOnDrill, map[string]string{"ann.sh": "fault start worker-1 worker-2",
 		"eve.sh": `jq -n 'reduce range(40) as $i ([1]; [.,.])|tostring|length'`,
 		"hal.sh": `awk 'BEGIN { x = "a"; while (1) x = x x }'`}, "-o", "csv")
 	assert.Contains(t, out, "\nann,4,4,true,")
@@ -135,11 +135,11 @@ func TestASessionThatTakesTooMuchCostsItsAuthor(t *testing.T) {
 
 // TestInstructorPageSummarizesClass checks that the HTML report lists all students, suspected copies and missing
 // submissions.
-func TestTheTeachersPage(t *testing.T) {
+func TestInstructorPageSummarizesClass(t *testing.T) {
 	class := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id,name\nann,Ann <b>\nbob,Bob\ncyd,Cyd\n"), 0o644))
 	const long = "fault start worker-1 worker-2\nls\nls -l\nls -a\nls /\nls /etc\nls /var\nls /root\nls /tmp"
-	out := grade(t, switchedOn, map[string]string{"ann.sh": long, "bob.sh": long}, "-o", "html", "--class", class)
+	out := gradeSubmissions(t, powerOnDrill, map[string]string{"ann.sh": long, "bob.sh": long}, "-o", "html", "--class", class)
 	for _, want := range []string{"<b>2 of 3</b> passed", "<b>1</b> did not submit", "the same lines as bob",
 		"Ann &lt;b&gt;", "fault start worker-1 worker-2"} {
 		assert.Contains(t, out, want)
@@ -148,7 +148,7 @@ func TestTheTeachersPage(t *testing.T) {
 }
 
 // Each grading platform gets a result file with its own field names, and no score exceeds the maximum.
-func TestPlatformsGetTheirOwnFiles(t *testing.T) {
+func TestGradeWritesPlatformResultFormats(t *testing.T) {
 	handedIn := map[string]string{"ann.sh": "fault crash cp-1; sleep 1; fault start cp-1\nfault start worker-1 worker-2"}
 	for output, want := range map[string]string{
 		"gradescope":   `{"score": 2, "tests": [{"score": 4, "max_score": 4}, {"score": -2, "max_score": 0}]}`,
@@ -157,25 +157,25 @@ func TestPlatformsGetTheirOwnFiles(t *testing.T) {
 			"tests": [{"score": 4, "max-score": 4, "passed": true}, {"score": 0, "max-score": 0, "passed": false}]}`,
 	} {
 		var got, wanted map[string]any
-		printed := grade(t, switchedOn, handedIn, "-o", output)
+		printed := gradeSubmissions(t, powerOnDrill, handedIn, "-o", output)
 		require.NoError(t, json.Unmarshal([]byte(printed), &got), output)
 		require.NoError(t, json.Unmarshal([]byte(want), &wanted))
-		contains(t, output, wanted, got)
+		assertJSONSubset(t, output, wanted, got)
 	}
 }
 
 // assertJSONSubset checks that got contains everything in wanted. Objects in got may have extra fields.
-func contains(t *testing.T, where string, wanted, got any) {
+func assertJSONSubset(t *testing.T, where string, wanted, got any) {
 	t.Helper()
 	switch w := wanted.(type) {
 	case map[string]any:
 		for key, value := range w {
-			contains(t, where+"."+key, value, got.(map[string]any)[key])
+			assertJSONSubset(t, where+"."+key, value, got.(map[string]any)[key])
 		}
 	case []any:
 		require.Len(t, got, len(w), where)
 		for i := range w {
-			contains(t, where, w[i], got.([]any)[i])
+			assertJSONSubset(t, where, w[i], got.([]any)[i])
 		}
 	default:
 		assert.Equal(t, wanted, got, where)

@@ -43,20 +43,20 @@ func newHelpTopics() []*cobra.Command {
 func topicPlaceholders() *strings.Replacer {
 	size := func(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }
 	resources := func(l fence.Limits) string {
-		return scenario.Duration(l.Time) + " of processor time, " + size(l.Memory) + " of memory"
+		return scenario.FormatDuration(l.Time) + " of processor time, " + size(l.Memory) + " of memory"
 	}
 	return strings.NewReplacer(
 		"{faults}", shell.FaultList(),
 		"{command list}", shell.CommandList(),
 		"{text}", size(source.MaxBytes),
-		"{grown}", size(source.MaxGrown),
+		"{grown}", size(source.MaxSubstitutedBytes),
 		"{values}", fmt.Sprint(source.MaxValues),
 		"{depth}", fmt.Sprint(source.MaxLevels),
-		"{file}", size(files.Most),
-		"{folder}", size(files.MostInAll),
-		"{ratio}", fmt.Sprint(files.Ratio),
-		"{snapshot}", size(files.MostOfSnapshot),
-		"{days}", fmt.Sprint(scenario.MaxLength.Hours()/24),
+		"{file}", size(files.MaxFileSize),
+		"{folder}", size(files.MaxTotalSize),
+		"{ratio}", fmt.Sprint(files.MaxCompressionRatio),
+		"{snapshot}", size(files.MaxSnapshotSize),
+		"{days}", fmt.Sprint(scenario.MaxDuration.Hours()/24),
 		"{requests}", fmt.Sprint(scenario.MaxRequests),
 		"{pods}", fmt.Sprint(validation.MaxPods),
 		"{commands}", strings.Join(program.Limits(), "\n"+strings.Repeat(" ", 37)),

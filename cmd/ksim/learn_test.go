@@ -16,28 +16,28 @@ import (
 )
 
 // testLearner simulates a learner who takes the course on an 80x24 screen.
-type learner struct {
+type testLearner struct {
 	*course.Course
 	screen  tcell.SimulationScreen
-	cockpit *driver
+	cockpit *uiDriver
 }
 
-func newLearner(t *testing.T, scenario string) *learner {
+func newLearner(t *testing.T, scenario string) *testLearner {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	t.Chdir(t.TempDir())
 	c := course.New(&cli.Streams{Getenv: os.Getenv}, cli.Request{}, scenario)
 	questions, err := c.Open()
 	require.NoError(t, err)
-	t.Cleanup(func() { c.Leave(false) })
-	begun := cockpit.New(c.Session, &cockpit.Reader{Course: c, Questions: questions})
-	l := &learner{c, newScreen(t), &driver{Cockpit: begun, session: c.Session}}
+	t.Cleanup(func() { c.CloseLesson(false) })
+	begun := cockpit.New(c.Session, &cockpit.Options{Course: c, Questions: questions})
+	l := &testLearner{c, newScreen(t), &uiDriver{Cockpit: begun, session: c.Session}}
 	l.screen.SetSize(80, 24)
 	l.press("")
 	return l
 }
 
 // press presses the keys, runs the simulation until it pauses, and returns the screen contents.
-func (l *learner) press(keys ...string) string {
+func (l *testLearner) press(keys ...string) string {
 	for _, key := range keys {
 		l.cockpit.Press(l.screen, key)
 	}
@@ -45,17 +45,17 @@ func (l *learner) press(keys ...string) string {
 		before := l.Session.Now()
 		if l.cockpit.Pass(l.screen, time.Second/30); l.Session.Now() == before {
 			l.cockpit.Settle(l.screen)
-			return text(l.screen)
+			return screenText(l.screen)
 		}
 	}
 }
 
 // A lesson asks its question before showing the outcome. The learner can inspect the cluster meanwhile, and the screen
 // does not reveal the answer. The verdict fits on 24 lines, and the next lesson opens on the same screen.
-func TestALessonAsksBeforeItShows(t *testing.T) {
+func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	thorough.Skip(t)
 	l := newLearner(t, "node-failure")
-	assert.Contains(t, text(l.screen), "worker-1 loses power now. When is its pod of web replaced?")
+	assert.Contains(t, screenText(l.screen), "worker-1 loses power now. When is its pod of web replaced?")
 	shown := l.press("esc")
 	for _, answer := range []string{"fault", "replaced", "deleted", "NEXT"} {
 		assert.NotContains(t, shown, answer)
@@ -74,8 +74,8 @@ func TestALessonAsksBeforeItShows(t *testing.T) {
 		l.cockpit.Pass(l.screen, time.Second/30)
 	}
 	l.cockpit.Settle(l.screen)
-	assert.Contains(t, text(l.screen), "worker-1 is off.\n", "and not for how long")
-	assert.NotContains(t, text(l.screen), "NEXT")
+	assert.Contains(t, screenText(l.screen), "worker-1 is off.\n", "and not for how long")
+	assert.NotContains(t, screenText(l.screen), "NEXT")
 	shown = l.press("")
 	assert.Contains(t, shown, "✗ Not quite. The answer is: after about 6 minutes. You said: after about 50")
 	assert.Contains(t, shown, "Two waits add up")
@@ -102,7 +102,7 @@ func TestAChapterEndsWithADrill(t *testing.T) {
 	l.press("2", "enter")
 	assert.Contains(t, l.press("enter", "enter"), "TASK")
 	l.press("$", "ssh worker-1 systemctl enable --now kubelet", "enter", "$", "done", "enter")
-	assert.Contains(t, text(l.screen), "PASSED")
+	assert.Contains(t, screenText(l.screen), "PASSED")
 	assert.Contains(t, l.press("enter"), "Question 1 of 3  A worker dies")
 	assert.True(t, l.Scenarios["node-repair"].Drill)
 }

@@ -23,15 +23,15 @@ import (
 )
 
 // licenseNotice is a license file that must be distributed with the program.
-type notice struct {
+type licenseNotice struct {
 	name string // for example "github.com/spf13/cobra v1.10.2: LICENSE.txt"
 	text string
 }
 
 const (
-	noticesHead = "ksim contains Go and the libraries below. Each text stands here once, under the names of all\n" +
+	noticesHeader = "ksim contains Go and the libraries below. Each text stands here once, under the names of all\n" +
 		"that it belongs to.\n"
-	noticesLine = "\n================================================================================\n"
+	noticesSeparator = "\n================================================================================\n"
 )
 
 // noticeFiles matches the names of license, notice and author files. It excludes documentation licenses.
@@ -41,11 +41,11 @@ var noticeFiles = regexp.MustCompile(`^(?i:licen[cs]e|copying|notice|patents|cop
 // modules, at the versions in go.mod.
 func TestLicensesAreComplete(t *testing.T) {
 	if *update {
-		var all []notice
+		var all []licenseNotice
 		for _, system := range []string{"linux", "darwin", "windows"} {
 			all = append(all, noticesFor(t, system)...)
 		}
-		written := noticesText(all)
+		written := formatNotices(all)
 		var packed bytes.Buffer
 		writer, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 		require.NoError(t, err)
@@ -55,11 +55,11 @@ func TestLicensesAreComplete(t *testing.T) {
 		licenses = packed.String()
 	}
 	var printed bytes.Buffer
-	streams := quiet()
+	streams := bufferedStreams()
 	streams.Out = &printed
 	require.Equal(t, cli.ExitOK, Main([]string{"version", "--licenses"}, streams))
 	text := map[string]string{} // license text by notice name
-	for _, part := range strings.Split(printed.String(), noticesLine)[1:] {
+	for _, part := range strings.Split(printed.String(), noticesSeparator)[1:] {
 		names, of, found := strings.Cut(part, "\n\n")
 		require.True(t, found, part)
 		for name := range strings.Lines(names + "\n") {
@@ -68,7 +68,7 @@ func TestLicensesAreComplete(t *testing.T) {
 	}
 	const again = "go test ./cmd/ksim -run Licenses -update"
 	for _, n := range noticesFor(t, "") {
-		assert.Equal(t, words(n.text), words(text[n.name]), "%s: %s", n.name, again)
+		assert.Equal(t, normalizeSpace(n.text), normalizeSpace(text[n.name]), "%s: %s", n.name, again)
 	}
 	needed, err := os.ReadFile("../../go.mod")
 	require.NoError(t, err)
@@ -80,13 +80,13 @@ func TestLicensesAreComplete(t *testing.T) {
 }
 
 // normalizeSpace collapses every run of whitespace in text to a single space.
-func words(text string) string { return strings.Join(strings.Fields(text), " ") }
+func normalizeSpace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // formatNotices renders each distinct license text once, under the names of all notices that share it.
-func noticesText(all []notice) string {
+func formatNotices(all []licenseNotice) string {
 	names, texts := map[string][]string{}, map[string]string{}
 	for _, n := range all {
-		key := words(n.text)
+		key := normalizeSpace(n.text)
 		if !slices.Contains(names[key], n.name) {
 			names[key], texts[key] = append(names[key], n.name), strings.Trim(n.text, "\r\n")
 		}
@@ -97,16 +97,16 @@ func noticesText(all []notice) string {
 		return slices.Compare(names[a], names[b])
 	})
 	var b strings.Builder
-	b.WriteString(noticesHead)
+	b.WriteString(noticesHeader)
 	for _, key := range keys {
-		fmt.Fprintf(&b, "%s%s\n\n%s\n", noticesLine, strings.Join(names[key], "\n"), strings.ReplaceAll(texts[key], "\r", ""))
+		fmt.Fprintf(&b, "%s%s\n\n%s\n", noticesSeparator, strings.Join(names[key], "\n"), strings.ReplaceAll(texts[key], "\r", ""))
 	}
 	return b.String()
 }
 
 // noticesFor returns the license notices of everything linked into ksim for the given GOOS. An empty GOOS means the
 // host's.
-func noticesFor(t *testing.T, system string) []notice {
+func noticesFor(t *testing.T, system string) []licenseNotice {
 	t.Helper()
 	command := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", ".")
 	if system != "" {
@@ -118,7 +118,7 @@ func noticesFor(t *testing.T, system string) []notice {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	require.NoError(t, err)
 	goRoot := strings.TrimSpace(string(root))
-	found := map[string]notice{}
+	found := map[string]licenseNotice{}
 	for decoder := json.NewDecoder(bytes.NewReader(listed)); decoder.More(); {
 		var p struct {
 			Dir      string
@@ -151,7 +151,7 @@ func noticesFor(t *testing.T, system string) []notice {
 }
 
 // collectNotices adds the notices found in a package directory and in its parents up to the module root.
-func collectNotices(t *testing.T, found map[string]notice, module, root, dir string) {
+func collectNotices(t *testing.T, found map[string]licenseNotice, module, root, dir string) {
 	t.Helper()
 	any := false
 	for {
@@ -166,7 +166,7 @@ func collectNotices(t *testing.T, found map[string]notice, module, root, dir str
 			inside, err := filepath.Rel(root, filepath.Join(dir, file.Name()))
 			require.NoError(t, err)
 			name := module + ": " + filepath.ToSlash(inside)
-			found[name], any = notice{name, string(text)}, true
+			found[name], any = licenseNotice{name, string(text)}, true
 		}
 		if dir == root {
 			break

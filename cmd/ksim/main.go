@@ -23,7 +23,7 @@ import (
 func init() { utilruntime.ErrorHandlers = nil }
 
 func main() {
-	fence.Enter()
+	fence.InitChild()
 	os.Exit(Main(os.Args[1:], cli.SystemStreams()))
 }
 
@@ -36,16 +36,16 @@ func Main(args []string, s *cli.Streams) (status int) {
 			status = cli.ExitInternal
 		}
 	}()
-	s.Keys = &cli.Keys{}
-	s.Keys.Watch(func() {
+	s.Interrupts = &cli.InterruptRouter{}
+	s.Interrupts.Watch(func() {
 		s.Note("interrupted")
 		os.Exit(cli.ExitInterrupted)
 	})
 	root := newRootCommand(s)
 	root.SetArgs(args)
 	err := root.Execute()
-	if s.Stdout != nil && s.Stdout.Lost != nil {
-		s.Note("ksim: the output is not complete: %s", files.Reason(s.Stdout.Lost))
+	if s.Stdout != nil && s.Stdout.Err != nil {
+		s.Note("ksim: the output is not complete: %s", files.Reason(s.Stdout.Err))
 		return cli.ExitInternal
 	}
 	if err != nil && err.Error() != "" {

@@ -13,9 +13,9 @@ import (
 )
 
 // Merged shards produce byte-for-byte the same output as a single-machine run, even if a shard was interrupted.
-func TestMergedShardsTellWhatOneMachineTells(t *testing.T) {
+func TestMergedShardsMatchUnshardedOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
-	run := func(status int, args ...string) string { return runs(t, status, args...) }
+	run := func(status int, args ...string) string { return runKsim(t, status, args...) }
 	write := func(file, text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o644)) }
 	node := "{apiVersion: v1, kind: Node, metadata: {name: NAME}, status: {allocatable: {cpu: '2', memory: 4Gi, pods: '9'}}}\n"
 	write("nodes.yaml", strings.ReplaceAll(node, "NAME", "a")+"---\n"+strings.ReplaceAll(node, "NAME", "b"))

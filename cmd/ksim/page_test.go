@@ -18,7 +18,7 @@ import (
 )
 
 // renderPage runs ksim with --html and returns the page that it wrote.
-func pageOf(t *testing.T, args ...string) string {
+func renderPage(t *testing.T, args ...string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "page.html")
 	var out, notes bytes.Buffer
@@ -32,7 +32,7 @@ func pageOf(t *testing.T, args ...string) string {
 // TestPageLoadsNothing checks that a page is self-contained, because it may be opened offline or years later. It must
 // contain no URLs, no elements that load resources, and a policy that forbids loading.
 func TestPageLoadsNothing(t *testing.T) {
-	page := pageOf(t, "run", "node-failure")
+	page := renderPage(t, "run", "node-failure")
 	loads := regexp.MustCompile(`(?i)https?:|src=|url\(|@import|<(img|iframe|object|embed|base|form)\b`)
 	assert.Empty(t, loads.FindAllString(page, -1))
 	assert.Equal(t, []string{`<link rel="icon" href="data:,">`}, regexp.MustCompile(`<link[^>]*>`).FindAllString(page, -1))
@@ -44,19 +44,19 @@ func TestPageLoadsNothing(t *testing.T) {
 
 // TestFilmUsesEtcdMemberNames checks that the etcd leader is named correctly after a restore. A restored member is
 // called "default" until it publishes its name, and it becomes leader before that.
-func TestAFilmHasTheLeadersNames(t *testing.T) {
+func TestFilmUsesEtcdMemberNames(t *testing.T) {
 	var film struct {
 		Leaders map[string][][2]any
 		Story   [][]any
 	}
-	require.NoError(t, json.Unmarshal([]byte(runs(t, cli.ExitOK, "run", "etcd-restore", "-o", "film")), &film))
+	require.NoError(t, json.Unmarshal([]byte(runKsim(t, cli.ExitOK, "run", "etcd-restore", "-o", "film")), &film))
 	etcd := film.Leaders["etcd"]
 	assert.Equal(t, "cp-1", etcd[len(etcd)-1][1])
 	assert.Greater(t, len(film.Story), 5)
 }
 
-func TestThePageOfAChangedScenarioComparesAndDoesNotJudge(t *testing.T) {
-	page := pageOf(t, "run", "leader-killed", "--set", "leaseDurationSeconds=30")
+func TestModifiedScenarioPageShowsDiffWithoutVerdict(t *testing.T) {
+	page := renderPage(t, "run", "leader-killed", "--set", "leaseDurationSeconds=30")
 	assert.Contains(t, page, "<h1>Changed: leaseDurationSeconds=30</h1>")
 	assert.Regexp(t, `<li class="plain">controller manager without a leader: 1\d\S*.s before, 3\d\S*.s now</li>`, page)
 	for _, stale := range []string{"Passed", "Failed", "Expectations", "What to remember", "the lock names the leader"} {
@@ -66,7 +66,7 @@ func TestThePageOfAChangedScenarioComparesAndDoesNotJudge(t *testing.T) {
 
 // sliderScript is appended to a page. It moves the time slider and stores what the page then shows in the document
 // title.
-const driven = `<script>
+const sliderScript = `<script>
 addEventListener('load', () => {
   const range = document.querySelector('input[type=range]'), text = q => document.querySelector(q)?.textContent
   const lane = [...document.querySelectorAll('.lane')].find(l => l.textContent.startsWith('worker-1'))
@@ -84,7 +84,7 @@ addEventListener('load', () => {
 
 // loadInBrowser opens a page in headless Chromium and decodes into seen the JSON that the page's script stored after
 // "seen" in the title. It skips the test if Chromium is not installed.
-func browsed(t *testing.T, file string, seen any) {
+func loadInBrowser(t *testing.T, file string, seen any) {
 	t.Helper()
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
@@ -110,14 +110,14 @@ func TestPageInABrowser(t *testing.T) {
 for (const name of ['error', 'securitypolicyviolation'])
   addEventListener(name, e => trouble.push(e.message ?? e.blockedURI))
 for (const name of ['log', 'warn', 'error']) console[name] = m => trouble.push(String(m))</script>`
-	page := strings.Replace(pageOf(t, "run", "node-failure"), "<style>", listening+"<style>", 1)
+	page := strings.Replace(renderPage(t, "run", "node-failure"), "<style>", listening+"<style>", 1)
 	file := filepath.Join(t.TempDir(), "driven.html")
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(page, "</html>", driven+"</html>", 1)), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(page, "</html>", sliderScript+"</html>", 1)), 0o644))
 	var got struct {
 		Seen    [][]string
 		Trouble []string
 	}
-	browsed(t, file, &got)
+	loadInBrowser(t, file, &got)
 	assert.Empty(t, got.Trouble, "the console is silent")
 	assert.Equal(t, [][]string{
 		{"no power", "54 s", "300 s tolerationSeconds", "NotReady"}, // the bars drawn in the worker-1 lane

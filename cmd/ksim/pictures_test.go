@@ -21,7 +21,7 @@ import (
 
 // The terminal UI screenshots in the documentation match the current output. After a change, run with -update and
 // review them.
-func TestPicturesAreAsTheyWereLookedAt(t *testing.T) {
+func TestScreenshotsMatchGolden(t *testing.T) {
 	thorough.Skip(t)
 	for _, p := range []struct {
 		file, title string
@@ -29,33 +29,33 @@ func TestPicturesAreAsTheyWereLookedAt(t *testing.T) {
 		keys        []string
 	}{
 		{"play-1.svg", "ksim play node-failure: worker-1 has no power, and kubectl still shows its pods as Running",
-			flightTo(t, "node-failure", 160*time.Second), []string{"down", "down", "down"}},
+			newSessionAt(t, "node-failure", 160*time.Second), []string{"down", "down", "down"}},
 		{"play-2.svg", "ksim play quorum-loss: two of three control plane nodes are off, and nothing can be changed",
-			flightTo(t, "quorum-loss", 110*time.Second), []string{"down", "down"}},
+			newSessionAt(t, "quorum-loss", 110*time.Second), []string{"down", "down"}},
 		{"play-3.svg", "ksim play: the second try, with the first one above it",
-			flightOf(t), []string{"down", "down", "down", ":", "0:30", "enter", "b", "enter", ":", "7:00", "enter",
+			newPlaygroundSession(t), []string{"down", "down", "down", ":", "0:30", "enter", "b", "enter", ":", "7:00", "enter",
 				":", "0:30", "enter", "$", "kubectl drain worker-1 --ignore-daemonsets", "enter", "esc",
 				":", "7:00", "enter"}},
 		{"play-4.svg", "ksim play node-repair: a drill, with its task, the first hint and the time",
-			drillOf(t, "node-repair"), []string{"$", "kubectl get nodes", "enter", "esc", "$", "hint", "enter",
+			newDrillSession(t, "node-repair"), []string{"$", "kubectl get nodes", "enter", "esc", "$", "hint", "enter",
 				":", "2:00", "enter"}},
 	} {
-		is := picture(t, p.flight, p.title, p.keys)
+		is := renderScreenshot(t, p.flight, p.title, p.keys)
 		assert.Less(t, len(is), 40_000, "%s is too large for a page", p.file)
 		file := filepath.Join("..", "..", "docs", p.file)
 		if *update {
 			require.NoError(t, os.WriteFile(file, []byte(is), 0o644))
 		}
 		was, err := os.ReadFile(file)
-		require.NoError(t, err, "go test ./cmd/ksim -run LookedAt -update writes it")
-		assert.True(t, string(was) == is, "%s is out of date: go test ./cmd/ksim -run LookedAt -update", file)
+		require.NoError(t, err, "go test ./cmd/ksim -run MatchGolden -update writes it")
+		assert.True(t, string(was) == is, "%s is out of date: go test ./cmd/ksim -run MatchGolden -update", file)
 	}
 }
 
-func drillOf(t *testing.T, name string) *session.Session {
+func newDrillSession(t *testing.T, name string) *session.Session {
 	loaded, err := cli.LoadMoments([]string{name})
 	require.NoError(t, err)
-	f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Drill: "play", Word: name})
+	f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Drill: "play", ScenarioName: name})
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	return f
@@ -69,11 +69,11 @@ const (
 )
 
 // renderScreenshot presses the keys and renders the terminal UI as a color SVG.
-func picture(t *testing.T, f *session.Session, title string, keys []string) string {
+func renderScreenshot(t *testing.T, f *session.Session, title string, keys []string) string {
 	t.Helper()
 	screen := newScreen(t)
 	screen.SetSize(pictureWidth, pictureHeight)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	for _, key := range keys {
 		cockpit.Press(screen, key)
 	}
@@ -89,7 +89,7 @@ text { white-space: pre; fill: #d4dae3 }
 .red { fill: #ff8078 } .green { fill: #6fdc8c } .olive { fill: #eac054 }
 </style>
 <rect x="0.5" y="0.5" width="%d" height="%d" rx="8" fill="#11151c" stroke="#5b6572"/>
-`, width, height, width, height, escaped(title), width-1, height-1)
+`, width, height, width, height, escapeXML(title), width-1, height-1)
 	cells, _, _ := screen.GetContents()
 	for y := range pictureHeight {
 		drawLine(&b, cells[y*pictureWidth:(y+1)*pictureWidth], margin+y*charHeight)
@@ -105,7 +105,7 @@ func drawLine(b *strings.Builder, cells []tcell.SimCell, y int) {
 		for ; to < len(cells) && cells[to].Style == cells[from].Style && !strings.HasSuffix(text, "  "); to++ {
 			text += string(cells[to].Runes)
 		}
-		x, class := margin+from*charWidth, classOf(cells[from].Style)
+		x, class := margin+from*charWidth, cssClassOf(cells[from].Style)
 		if class == "chosen" {
 			fmt.Fprintf(b, "<rect x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"#d4dae3\"/>\n",
 				x, y, (to-from)*charWidth, charHeight)
@@ -117,13 +117,13 @@ func drawLine(b *strings.Builder, cells []tcell.SimCell, y int) {
 				class = fmt.Sprintf(" class=\"%s\"", class)
 			}
 			fmt.Fprintf(b, "<text x=\"%d\" y=\"%d\" textLength=\"%d\"%s>%s</text>\n",
-				x, y+charHeight-4, len([]rune(shown))*charWidth, class, escaped(shown))
+				x, y+charHeight-4, len([]rune(shown))*charWidth, class, escapeXML(shown))
 		}
 		from = to
 	}
 }
 
-func classOf(style tcell.Style) string {
+func cssClassOf(style tcell.Style) string {
 	colour, _, attributes := style.Decompose()
 	switch {
 	case attributes&tcell.AttrReverse != 0:
@@ -138,7 +138,7 @@ func classOf(style tcell.Style) string {
 	return ""
 }
 
-func escaped(text string) string {
+func escapeXML(text string) string {
 	var b bytes.Buffer
 	_ = xml.EscapeText(&b, []byte(text)) // Writing to a bytes.Buffer cannot fail.
 	return b.String()

@@ -15,33 +15,33 @@ import (
 	"ksim/internal/scenario"
 )
 
-func benched(b *testing.B, sc string) (*session.Session, *driver, tcell.SimulationScreen) {
+func newBenchmarkUI(b *testing.B, sc string) (*session.Session, *uiDriver, tcell.SimulationScreen) {
 	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(sc)})
 	require.NoError(b, err)
-	f, err := session.New(s, session.Options{Seed: 1, Look: memory.Keep(memory.Small).Look})
+	f, err := session.New(s, session.Options{Seed: 1, OnProgress: memory.NewGCTuner(memory.InteractiveBudget).CollectIfNeeded})
 	require.NoError(b, err)
 	b.Cleanup(f.Close)
 	screen := tcell.NewSimulationScreen("UTF-8")
 	require.NoError(b, screen.Init())
 	b.Cleanup(screen.Fini)
 	screen.SetSize(200, 60)
-	return f, drive(f), screen
+	return f, newUIDriver(f), screen
 }
 
 // cpuMillis returns the CPU time of the process in milliseconds. Unlike wall time, it barely depends on machine load.
-func used(b *testing.B) float64 {
+func cpuMillis(b *testing.B) float64 {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e6
 }
 
 // measureCPU runs round in the benchmark loop and reports the CPU time per iteration.
-func timed(b *testing.B, round func()) {
-	began := used(b)
+func measureCPU(b *testing.B, round func()) {
+	began := cpuMillis(b)
 	for b.Loop() {
 		round()
 	}
-	b.ReportMetric((used(b)-began)/float64(b.N), "cpu-ms/op")
+	b.ReportMetric((cpuMillis(b)-began)/float64(b.N), "cpu-ms/op")
 }
 
 // BenchmarkNext measures the CPU time from a user action until each stage of the forecast is ready: the first line of
@@ -49,22 +49,22 @@ func timed(b *testing.B, round func()) {
 func BenchmarkNext(b *testing.B) {
 	for _, at := range []time.Duration{time.Minute, 10 * time.Minute, time.Hour} {
 		b.Run(at.String(), func(b *testing.B) {
-			f, _, _ := benched(b, textOf("playground"))
-			f.Advance(at, never)
+			f, _, _ := newBenchmarkUI(b, scenarioText("playground"))
+			f.Advance(at, neverStop)
 			prepare := func(until func() bool) float64 {
-				began := used(b)
+				began := cpuMillis(b)
 				for !f.Prepare(f.Now(), until) && !until() {
 					continue
 				}
-				return used(b) - began
+				return cpuMillis(b) - began
 			}
 			var first, last, all, advice float64
 			for b.Loop() {
-				prepare(never)
+				prepare(neverStop)
 				f.Type("fault crash worker-1")
-				first += prepare(func() bool { return f.Ahead() > 0 })
-				last += prepare(func() bool { return f.Ahead() >= session.FarSighted })
-				all += prepare(func() bool { return f.Ahead() > 29*time.Minute })
+				first += prepare(func() bool { return f.Lookahead() > 0 })
+				last += prepare(func() bool { return f.Lookahead() >= session.MinLookahead })
+				all += prepare(func() bool { return f.Lookahead() > 29*time.Minute })
 				advice += prepare(func() bool { return f.Advice != nil })
 				f.Undo()
 			}
@@ -78,11 +78,11 @@ func BenchmarkNext(b *testing.B) {
 
 // BenchmarkPlaying measures one second (30 frames) of the terminal UI at 200x60, ten minutes into the run.
 func BenchmarkPlaying(b *testing.B) {
-	_, cockpit, screen := benched(b, textOf("playground"))
+	_, cockpit, screen := newBenchmarkUI(b, scenarioText("playground"))
 	for _, key := range []string{"down", "down", "down", "b", "enter", ":", "10:00", "enter", " "} {
 		cockpit.Press(screen, key)
 	}
-	timed(b, func() {
+	measureCPU(b, func() {
 		for range 30 {
 			cockpit.Pass(screen, time.Second/30)
 		}
@@ -95,10 +95,10 @@ func BenchmarkGoingBack(b *testing.B) {
 	for name, first := range map[string]string{"Healthy": "true",
 		"Slow": "for link in 'cp-1 cp-2' 'cp-2 cp-3' 'cp-1 cp-3'; do fault slow-link $link 100ms; done"} {
 		b.Run(name, func(b *testing.B) {
-			f, cockpit, screen := benched(b, textOf("playground"))
+			f, cockpit, screen := newBenchmarkUI(b, scenarioText("playground"))
 			f.Type(first)
 			f.Advance(31*time.Minute, func() bool { return false })
-			timed(b, func() {
+			measureCPU(b, func() {
 				for _, key := range []string{"esc", ":", "30:00", "enter", "$", "fault crash worker-1", "enter"} {
 					cockpit.Press(screen, key)
 				}
@@ -110,7 +110,7 @@ func BenchmarkGoingBack(b *testing.B) {
 // BenchmarkPlayingLarge measures one virtual second of a cluster with 500 nodes and 10,000 pods, without rendering:
 // first when idle, then in the minutes after a fifth of the nodes lost power.
 func BenchmarkPlayingLarge(b *testing.B) {
-	f, _, _ := benched(b, `ksim: 1
+	f, _, _ := newBenchmarkUI(b, `ksim: 1
 name: large
 cluster: {controlPlanes: 3, workers: 500, zones: [a, b, c, d, e]}
 manifests:
@@ -125,9 +125,9 @@ manifests:
         metadata: {labels: {app: app}}
         spec: {containers: [{name: app, image: registry.local/app}]}
 `)
-	second := func() { f.Advance(f.Now()+time.Second, never) }
-	f.Advance(15*time.Minute, never)
-	b.Run("Calm", func(b *testing.B) { timed(b, second) })
+	second := func() { f.Advance(f.Now()+time.Second, neverStop) }
+	f.Advance(15*time.Minute, neverStop)
+	b.Run("Calm", func(b *testing.B) { measureCPU(b, second) })
 	f.Type("fault crash zone/a")
-	b.Run("ZoneLost", func(b *testing.B) { timed(b, second) })
+	b.Run("ZoneLost", func(b *testing.B) { measureCPU(b, second) })
 }

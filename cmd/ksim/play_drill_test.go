@@ -22,29 +22,29 @@ import (
 type trainee struct {
 	*testing.T
 	*session.Session
-	cockpit *driver
+	cockpit *uiDriver
 	screen  tcell.SimulationScreen
 }
 
-func train(t *testing.T, s *scenario.Scenario, student string) *trainee {
-	return open(t, s, session.Options{Student: student})
+func newTrainee(t *testing.T, s *scenario.Scenario, student string) *trainee {
+	return openDrill(t, s, session.Options{Student: student})
 }
 
 // openDrill opens a drill in the terminal UI with the given options.
-func open(t *testing.T, s *scenario.Scenario, how session.Options) *trainee {
+func openDrill(t *testing.T, s *scenario.Scenario, options session.Options) *trainee {
 	t.Chdir(t.TempDir())
-	how.Seed, how.Drill, how.Word = s.OwnSeed(), "play", s.Name
-	if how.Student != "" {
-		how.Seed = drill.SeedOf(how.Student, s.Name)
+	options.Seed, options.Drill, options.ScenarioName = s.DefaultSeed(), "play", s.Name
+	if options.Student != "" {
+		options.Seed = drill.SeedOf(options.Student, s.Name)
 	}
-	f, err := session.New(s, how)
+	f, err := session.New(s, options)
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	screen := tcell.NewSimulationScreen("UTF-8")
 	require.NoError(t, screen.Init())
 	t.Cleanup(screen.Fini)
 	screen.SetSize(100, 60)
-	return &trainee{t, f, drive(f), screen}
+	return &trainee{t, f, newUIDriver(f), screen}
 }
 
 // press presses the keys, waits for running commands to finish, and returns the screen contents.
@@ -55,19 +55,19 @@ func (t *trainee) press(keys ...string) string {
 			t.cockpit.Pass(t.screen, time.Second/30)
 		}
 	}
-	return text(t.screen)
+	return screenText(t.screen)
 }
 
 // typeLine enters a line at the prompt and returns the screen contents.
-func (t *trainee) types(line string) string { return t.press("esc", "$", line, "enter") }
+func (t *trainee) typeLine(line string) string { return t.press("esc", "$", line, "enter") }
 
 // A drill in the terminal UI is graded like one at the "ksim drill" prompt. "ksim grade" gives the saved session the
 // same grade and digest.
-func TestADrillInTheCockpit(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
+func TestDrillInUIMatchesOfflineGrade(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill +
 		"hints: [Look at the machines.]\nthen: [{name: nobody knew of this, after: 1m, run: fault reboot cp-1}]\n")})
 	require.NoError(t, err)
-	ann := train(t, s, "ann")
+	ann := newTrainee(t, s, "ann")
 	victim := "worker-1"
 	if strings.Contains(ann.Scenario.Steps[0].Run, "worker-2") {
 		victim = "worker-2"
@@ -77,21 +77,21 @@ func TestADrillInTheCockpit(t *testing.T) {
 		assert.Contains(t, shown, seen)
 	}
 	assert.NotContains(t, shown, "fault", "how it has come to this")
-	assert.Contains(t, ann.types("why cp-1"), "why does not work in a drill")
-	assert.Contains(t, ann.types("fault heal"), "does not work here")
-	assert.Contains(t, ann.types("fault isolate cp-1"), "does not work here")
+	assert.Contains(t, ann.typeLine("why cp-1"), "why does not work in a drill")
+	assert.Contains(t, ann.typeLine("fault heal"), "does not work here")
+	assert.Contains(t, ann.typeLine("fault isolate cp-1"), "does not work here")
 	menu := ann.press("b")
 	assert.Contains(t, menu, "fault crash")
 	assert.NotContains(t, menu, "isolate")
-	assert.Contains(t, ann.types("hint"), "Hint 1: Look at the machines.")
-	assert.Contains(t, ann.types("status"), "all machines are on")
+	assert.Contains(t, ann.typeLine("hint"), "Hint 1: Look at the machines.")
+	assert.Contains(t, ann.typeLine("status"), "all machines are on")
 
-	ann.types("fault crash cp-1") // a harmful command, undone below
+	ann.typeLine("fault crash cp-1") // a harmful command, undone below
 	ann.press("esc", ":", "2:00", "enter")
 	assert.Contains(t, ann.press("u"), "undone: $ fault crash cp-1")
 	ann.press(":", "1:30", "enter")
-	ann.types("fault start " + victim)
-	shown = ann.types("done")
+	ann.typeLine("fault start " + victim)
+	shown = ann.typeLine("done")
 	assert.Contains(t, shown, "PASSED  4 of 4 points  with 1 hint")
 	assert.Contains(t, shown, "nobody knew of this")
 	assert.Contains(t, shown, "$ fault crash "+victim)
@@ -100,31 +100,31 @@ func TestADrillInTheCockpit(t *testing.T) {
 	result := ann.Drill.Result
 	assert.Equal(t, 1, result.Hints)
 	var out bytes.Buffer
-	streams := quiet()
+	streams := bufferedStreams()
 	streams.Out = &out
-	require.NoError(t, os.WriteFile("drill.yaml", []byte(switchedOn+
+	require.NoError(t, os.WriteFile("drill.yaml", []byte(powerOnDrill+
 		"hints: [Look at the machines.]\nthen: [{name: nobody knew of this, after: 1m, run: fault reboot cp-1}]\n"), 0o644))
 	require.Equal(t, cli.ExitOK, Main([]string{"grade", "drill.yaml", "ann.yaml", "-o", "json"}, streams))
 	assert.Contains(t, out.String(), result.Digest)
 	assert.Contains(t, out.String(), `"score": 4`)
 
 	assert.Contains(t, ann.press("esc", "u"), "of 60:00", "one may try again")
-	ann.types("fault crash " + victim)
-	assert.Contains(t, ann.types("done"), "NOT PASSED  0 of 4 points")
+	ann.typeLine("fault crash " + victim)
+	assert.Contains(t, ann.typeLine("done"), "NOT PASSED  0 of 4 points")
 }
 
 // In a drill, a command typed without first pressing $ still runs, both on the overview and on an output page. Outside
 // drills, letters are shortcut keys.
-func TestInADrillLettersAreTyped(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
+func TestLettersGoToPromptInDrill(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill)})
 	require.NoError(t, err)
-	ann := train(t, s, "")
-	ann.types("touch repaired")
+	ann := newTrainee(t, s, "")
+	ann.typeLine("touch repaired")
 	for range 2 {
 		assert.Contains(t, ann.press(append(strings.Split("kubectl get nodes", ""), "enter")...), "VERSION")
 	}
-	require.Len(t, ann.Acts, 3)
-	assert.Equal(t, "touch repaired", ann.Acts[0].Run)
+	require.Len(t, ann.Actions, 3)
+	assert.Equal(t, "touch repaired", ann.Actions[0].Run)
 	shown := ann.press(append(strings.Split("ssh cp-1", ""), "enter")...)
 	assert.Contains(t, shown, "\n root@cp-1:~#  commands run here; exit leads back\n")
 	assert.Contains(t, ann.press("h"), "\n root@cp-1:~# h\n")
@@ -137,7 +137,7 @@ func TestInADrillLettersAreTyped(t *testing.T) {
 // The final screen of a failed drill says what went wrong, even on a phone-sized screen. In a browser it suggests no
 // terminal commands, and within an exam it names no file to submit yet.
 func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill +
 		"lesson: |\n" + strings.Repeat("  A machine that is off does nothing.\n\n", 20))})
 	require.NoError(t, err)
 	for _, c := range []struct {
@@ -145,41 +145,41 @@ func TestTheLastScreenOfADrillSaysWhatWentWrong(t *testing.T) {
 		ends string
 	}{
 		{session.Options{Student: "ann"}, "Hand in the file ann.yaml."},
-		{session.Options{Student: "ann", OnPage: true, Exam: "week-7"}, "What you typed is kept for the exam."},
+		{session.Options{Student: "ann", InBrowser: true, Exam: "week-7"}, "What you typed is kept for the exam."},
 	} {
-		ann := open(t, s, c.how)
+		ann := openDrill(t, s, c.how)
 		ann.screen.SetSize(45, 24)
-		shown := ann.types("done")
+		shown := ann.typeLine("done")
 		assert.Contains(t, shown, "What went wrong\n   ✗ all machines are on: ")
 		assert.Contains(t, shown, "NOT PASSED  0 of 4 points")
 		assert.Contains(t, shown, c.ends)
-		assert.Equal(t, !c.how.OnPage, strings.Contains(ann.press("g", "/", "ksim ", "enter"), "ksim run small"))
+		assert.Equal(t, !c.how.InBrowser, strings.Contains(ann.press("g", "/", "ksim ", "enter"), "ksim run small"))
 	}
 }
 
 // A hint cannot be unseen, so it still counts after an undo or a rewind.
-func TestHintsAreNotTakenBack(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn +
+func TestHintsCannotBeUndone(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill +
 		"hints: [one, two, three]\n")})
 	require.NoError(t, err)
-	ann := train(t, s, "")
-	ann.types("hint")
+	ann := newTrainee(t, s, "")
+	ann.typeLine("hint")
 	assert.Contains(t, ann.press("u"), "nothing to undo")
-	ann.types("fault crash cp-1")
-	ann.types("hint")
+	ann.typeLine("fault crash cp-1")
+	ann.typeLine("hint")
 	assert.Contains(t, ann.press("u"), "undone: $ fault crash cp-1")
-	assert.Equal(t, []string{"one", "two"}, ann.Drill.Played.Hinted())
+	assert.Equal(t, []string{"one", "two"}, ann.Drill.Played.GivenHints())
 	ann.press(":", "1:00", "enter")
-	ann.types("hint")
-	ann.Back(30 * time.Second)
-	assert.Equal(t, []string{"one", "two", "three"}, ann.Drill.Played.Hinted())
+	ann.typeLine("hint")
+	ann.Rewind(30 * time.Second)
+	assert.Equal(t, []string{"one", "two", "three"}, ann.Drill.Played.GivenHints())
 }
 
 // Fast-forwarding cannot exceed the drill's time limit, and replaying the saved session gives the same grade.
 func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn + "timeLimit: 5m\n")})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill + "timeLimit: 5m\n")})
 	require.NoError(t, err)
-	ann := train(t, s, "")
+	ann := newTrainee(t, s, "")
 	assert.Contains(t, ann.press(":", "9:00", "enter"), "Time is up")
 	file, err := os.ReadFile("small-session.yaml")
 	require.NoError(t, err)
@@ -194,7 +194,7 @@ func TestTheTimeLimitEndsADrillInTheCockpit(t *testing.T) {
 	for _, line := range typed.Lines() {
 		again.Enter(line, nil)
 	}
-	again.Examine()
+	again.FinishDrill()
 	assert.Equal(t, result.Digest, again.Drill.Result.Digest)
 	assert.Equal(t, 300.0, time.Duration(result.Duration).Seconds())
 }
@@ -205,15 +205,15 @@ func TestBuiltInDrillsAreSolvedInTheCockpit(t *testing.T) {
 	course, err := scenario.Summaries()
 	require.NoError(t, err)
 	for _, about := range course {
-		if !about.Drill || !*longer && !slices.Contains(few, about.Name) {
+		if !about.Drill || !*longerFlag && !slices.Contains(few, about.Name) {
 			continue
 		}
 		t.Run(about.Name, func(t *testing.T) {
 			loaded, err := cli.LoadMoments([]string{about.Name})
 			require.NoError(t, err)
-			bob := train(t, loaded[0].Scenario, "")
-			bob.types(string(bob.Scenario.Solutions[0].Run))
-			shown := bob.types("done")
+			bob := newTrainee(t, loaded[0].Scenario, "")
+			bob.typeLine(string(bob.Scenario.Solutions[0].Run))
+			shown := bob.typeLine("done")
 			assert.Contains(t, shown, "\n PASSED  ")
 			file, err := os.ReadFile(about.Name + "-session.yaml")
 			require.NoError(t, err)
@@ -227,27 +227,27 @@ func TestBuiltInDrillsAreSolvedInTheCockpit(t *testing.T) {
 }
 
 // The screen does not reveal the root cause during a drill, but shows it after grading.
-func TestADrillKeepsItsCauseToItself(t *testing.T) {
+func TestDrillHidesRootCauseUntilGraded(t *testing.T) {
 	for drill, cause := range map[string]string{ // any order: each drill is checked independently
 		"lost-manifest": "scheduler", "renamed-labels": "endpoints", "no-space": "database is full",
 	} {
 		loaded, err := cli.LoadMoments([]string{drill})
 		require.NoError(t, err)
-		eve := train(t, loaded[0].Scenario, "")
+		eve := newTrainee(t, loaded[0].Scenario, "")
 		assert.NotContains(t, eve.press(":", "3:00", "enter"), cause)
-		eve.types("done")
+		eve.typeLine("done")
 		assert.Contains(t, eve.press("esc", ":", "story", "enter"), cause)
 	}
 }
 
 // A command typed while another is still running, such as a blocked drain, still produces output.
-func TestADrillAnswersBesideACommandThatWorks(t *testing.T) {
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(switchedOn)})
+func TestDrillAcceptsCommandWhileAnotherRuns(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(powerOnDrill)})
 	require.NoError(t, err)
-	ann := train(t, s, "")
+	ann := newTrainee(t, s, "")
 	for _, key := range []string{"$", "sleep 1000", "enter", "$", "hostname -f", "enter"} {
 		ann.cockpit.Press(ann.screen, key)
 	}
 	ann.cockpit.Pass(ann.screen, time.Second/30)
-	assert.Contains(t, text(ann.screen), "\n admin\n")
+	assert.Contains(t, screenText(ann.screen), "\n admin\n")
 }

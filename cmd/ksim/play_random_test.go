@@ -19,7 +19,7 @@ import (
 
 // Random input at any screen size does not crash the terminal UI, and the saved session replays to the same digest. A
 // failure prints its seed and how to rerun it.
-func TestWhateverIsPressedCanBeSaved(t *testing.T) {
+func TestRandomInputSavesReplayableSession(t *testing.T) {
 	thorough.Skip(t)
 	if flag.Lookup("rapid.checks").Value.String() == "100" { // -rapid.checks still has its default value
 		require.NoError(t, flag.Set("rapid.checks", "4"))
@@ -43,9 +43,9 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		words := append([]string{"playground", "node-failure", "drain-budget"}, scenario.Builtins()...)
 		word := rapid.SampledFrom(words).Draw(t, "scenario")
-		in, err := loadOne(word)
+		in, err := loadScenario(word)
 		require.NoError(t, err)
-		options := session.Options{Word: word}
+		options := session.Options{ScenarioName: word}
 		if word == "drain-budget" && rapid.Bool().Draw(t, "as a drill") {
 			options.Drill = "play"
 		}
@@ -56,7 +56,7 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 		screen := tcell.NewSimulationScreen("UTF-8")
 		require.NoError(t, screen.Init())
 		defer screen.Fini()
-		cockpit := drive(f)
+		cockpit := newUIDriver(f)
 		for range 30 {
 			switch rapid.IntRange(0, 9).Draw(t, "kind") {
 			case 0:
@@ -78,14 +78,14 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 				cockpit.Press(screen, rapid.SampledFrom(keys).Draw(t, "key"))
 			}
 			for _, wrong := range []string{"%!", "<nil>", "{{"} { // signs of a broken format string or template
-				require.NotContains(t, text(screen), wrong)
+				require.NotContains(t, screenText(screen), wrong)
 			}
-			if cockpit.Over() {
+			if cockpit.HasQuit() {
 				break
 			}
 		}
 		if options.Drill != "" {
-			f.Advance(f.Drill.Played.Limit()+time.Hour, func() bool { return f.Drill.Result != nil })
+			f.Advance(f.Drill.Played.TimeLimit()+time.Hour, func() bool { return f.Drill.Result != nil })
 			saved := f.Save()
 			typed, err := drill.Read("saved.yaml", saved)
 			require.NoError(t, err)
@@ -97,8 +97,8 @@ func TestWhateverIsPressedCanBeSaved(t *testing.T) {
 		saved := f.Save()
 		again, err := scenario.Parse(scenario.Source{Name: "saved.yaml", Data: saved})
 		require.NoError(t, err, string(saved))
-		_, result, err := runner.Play(again, runner.Options{Quiet: true})
+		_, result, err := runner.Execute(again, runner.Options{OmitEvents: true})
 		require.NoError(t, err)
-		require.Equal(t, f.Run.Report().Log.Digest(), result.Digest, string(saved))
+		require.Equal(t, f.InteractiveRun.Report().Log.Digest(), result.Digest, string(saved))
 	})
 }

@@ -23,35 +23,35 @@ import (
 )
 
 // screensAfterKeys presses the keys in the terminal UI and returns the screen contents after each key.
-func fly(t *testing.T, f *session.Session, width, height int, keys ...string) []string {
+func screensAfterKeys(t *testing.T, f *session.Session, width, height int, keys ...string) []string {
 	t.Helper()
-	shown, _, _ := press(t, f, width, height, keys)
+	shown, _, _ := pressKeys(t, f, width, height, keys)
 	return shown
 }
 
 // settledScreen presses the keys and returns the screen contents once the forecast has been computed.
-func settled(t *testing.T, f *session.Session, width, height int, keys ...string) string {
+func settledScreen(t *testing.T, f *session.Session, width, height int, keys ...string) string {
 	t.Helper()
-	_, cockpit, screen := press(t, f, width, height, keys)
+	_, cockpit, screen := pressKeys(t, f, width, height, keys)
 	cockpit.Settle(screen)
-	return text(screen)
+	return screenText(screen)
 }
 
-func press(t *testing.T, f *session.Session, width, height int, keys []string) ([]string, *driver,
+func pressKeys(t *testing.T, f *session.Session, width, height int, keys []string) ([]string, *uiDriver,
 	tcell.SimulationScreen) {
 	t.Helper()
 	screen := newScreen(t)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	screen.SetSize(width, height)
 	var shown []string
 	for _, key := range keys {
 		cockpit.Press(screen, key)
-		shown = append(shown, text(screen))
+		shown = append(shown, screenText(screen))
 	}
 	return shown, cockpit, screen
 }
 
-func text(screen tcell.SimulationScreen) string {
+func screenText(screen tcell.SimulationScreen) string {
 	cells, width, height := screen.GetContents()
 	var b strings.Builder
 	for y := range height {
@@ -64,10 +64,10 @@ func text(screen tcell.SimulationScreen) string {
 	return b.String()
 }
 
-func flightOf(t *testing.T) *session.Session {
-	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(textOf("playground"))})
+func newPlaygroundSession(t *testing.T) *session.Session {
+	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(scenarioText("playground"))})
 	require.NoError(t, err)
-	f, err := session.New(s, session.Options{Seed: 1, Word: "playground"})
+	f, err := session.New(s, session.Options{Seed: 1, ScenarioName: "playground"})
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	return f
@@ -75,22 +75,22 @@ func flightOf(t *testing.T) *session.Session {
 
 // The user kills the etcd leader, watches the election, rewinds, injects a different fault, compares both attempts and
 // saves the second. "ksim run" replays the saved file to the same digest.
-func TestACockpitStory(t *testing.T) {
+func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 	thorough.Skip(t)
-	f := flightOf(t)
+	f := newPlaygroundSession(t)
 	screen := newScreen(t)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	press := func(keys ...string) string {
 		for _, key := range keys {
 			cockpit.Press(screen, key)
 		}
-		return text(screen)
+		return screenText(screen)
 	}
 	look := func(name string) {
 		for _, size := range [][2]int{{200, 60}, {120, 40}, {80, 24}} {
 			screen.SetSize(size[0], size[1])
 			cockpit.Settle(screen)
-			golden(t, fmt.Sprintf("story-%s-%dx%d", name, size[0], size[1]), text(screen))
+			assertGolden(t, fmt.Sprintf("story-%s-%dx%d", name, size[0], size[1]), screenText(screen))
 		}
 	}
 	press(" ")
@@ -105,7 +105,7 @@ func TestACockpitStory(t *testing.T) {
 
 	assert.Contains(t, press(":", "0:10", "enter"), "LOOKING BACK from 1:00")
 	press("down", "down", "down", "b")
-	assert.Contains(t, text(screen), "fault crash worker-1")
+	assert.Contains(t, screenText(screen), "fault crash worker-1")
 	assert.Contains(t, press("enter"), "worker-1 ")
 	press(":", "1:30", "enter")
 	look("second-try")
@@ -122,9 +122,9 @@ func TestACockpitStory(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, loaded[0].Scenario.Warnings, "the last command begins before the end")
 	assert.Equal(t, "the pager goes off", loaded[0].Scenario.Notes[0].Text)
-	_, result, err := runner.Play(loaded[0].Scenario, runner.Options{Quiet: true})
+	_, result, err := runner.Execute(loaded[0].Scenario, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
-	assert.Equal(t, f.Run.Report().Log.Digest(), result.Digest)
+	assert.Equal(t, f.InteractiveRun.Report().Log.Digest(), result.Digest)
 }
 
 // Quitting asks for confirmation once if there is unsaved work, and saving never overwrites an unrelated file.
@@ -132,11 +132,11 @@ func TestQuittingAndSavingLoseNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("mine.yaml", []byte("mine"), 0o644))
 	screen := newScreen(t)
-	cockpit := drive(flightOf(t))
+	cockpit := newUIDriver(newPlaygroundSession(t))
 	for _, key := range []string{"$", "fault crash worker-1", "enter", ":", "save mine.yaml", "enter", "q"} {
 		cockpit.Press(screen, key)
 	}
-	over := cockpit.Over()
+	over := cockpit.HasQuit()
 	assert.False(t, over)
 	kept, err := os.ReadFile("mine.yaml")
 	require.NoError(t, err)
@@ -144,57 +144,57 @@ func TestQuittingAndSavingLoseNothing(t *testing.T) {
 	for _, key := range []string{":", "save other.yaml", "enter", "q"} {
 		cockpit.Press(screen, key)
 	}
-	over = cockpit.Over()
+	over = cockpit.HasQuit()
 	assert.True(t, over)
 }
 
 // sigtermScreen is a screen that sends SIGTERM to its own process as soon as anything is drawn.
-type killed struct{ tcell.SimulationScreen }
+type sigtermScreen struct{ tcell.SimulationScreen }
 
-func (k killed) Show() {
+func (k sigtermScreen) Show() {
 	if self, err := os.FindProcess(os.Getpid()); err == nil {
 		_ = self.Signal(syscall.SIGTERM)
 	}
 }
 
 func TestASignalEndsTheCockpit(t *testing.T) {
-	err := cockpit.Fly(flightOf(t), killed{tcell.NewSimulationScreen("UTF-8")}, &cockpit.Reader{})
+	err := cockpit.RunOnScreen(newPlaygroundSession(t), sigtermScreen{tcell.NewSimulationScreen("UTF-8")}, &cockpit.Options{})
 	assert.ErrorIs(t, err, cockpit.ErrInterrupted)
 }
 
 // autoFaultScreen is a screen that injects a fault once the forecast is ready, and quits when the status line suggests
 // a fix.
-type hurried struct {
+type autoFaultScreen struct {
 	tcell.SimulationScreen
 	*session.Session
-	acted, advised bool
+	faultInjected, fixSuggested bool
 }
 
-func (h *hurried) Show() {
+func (h *autoFaultScreen) Show() {
 	h.SimulationScreen.Show()
-	if !h.acted && h.Prepare(h.Now(), func() bool { return true }) {
-		h.acted = true
+	if !h.faultInjected && h.Prepare(h.Now(), func() bool { return true }) {
+		h.faultInjected = true
 		h.InjectKeyBytes([]byte("b"))
 		h.InjectKey(tcell.KeyEnter, 0, tcell.ModNone)
-	} else if !h.advised && strings.Contains(text(h), "Press a: fault start cp-1") {
-		h.advised = true
+	} else if !h.fixSuggested && strings.Contains(screenText(h), "Press a: fault start cp-1") {
+		h.fixSuggested = true
 		h.InjectKeyBytes([]byte("qq"))
 	}
 }
 
-func TestWhatMendsItIsSaidWithoutAnotherKey(t *testing.T) {
+func TestFixIsSuggestedWithoutFurtherInput(t *testing.T) {
 	thorough.Skip(t)
-	h := &hurried{SimulationScreen: tcell.NewSimulationScreen("UTF-8"), Session: flightOf(t)}
+	h := &autoFaultScreen{SimulationScreen: tcell.NewSimulationScreen("UTF-8"), Session: newPlaygroundSession(t)}
 	defer time.AfterFunc(time.Minute, func() { h.InjectKeyBytes([]byte("qq")) }).Stop()
-	require.NoError(t, cockpit.Fly(h.Session, h, &cockpit.Reader{}))
-	assert.True(t, h.advised)
+	require.NoError(t, cockpit.RunOnScreen(h.Session, h, &cockpit.Options{}))
+	assert.True(t, h.fixSuggested)
 }
 
 // Rewinding keeps the abandoned timeline, so the user can return to it and compare it with the current one.
-func TestTheOtherTry(t *testing.T) {
-	f := flightOf(t)
+func TestRewindKeepsPreviousAttempt(t *testing.T) {
+	f := newPlaygroundSession(t)
 	press := func(keys ...string) string {
-		shown := fly(t, f, 80, 24, keys...)
+		shown := screensAfterKeys(t, f, 80, 24, keys...)
 		return shown[len(shown)-1]
 	}
 	press("down", "down", "down", "b", "enter", ":", "6:30", "enter")
@@ -214,110 +214,110 @@ func TestTheOtherTry(t *testing.T) {
 }
 
 // Rewinding twice keeps the abandoned timeline that ran the longest.
-func TestGoingBackTwiceKeepsTheWholeOtherTry(t *testing.T) {
-	f := flightOf(t)
-	f.Advance(time.Minute, never)
-	f.Back(20 * time.Second)
-	f.Back(10 * time.Second)
-	assert.Equal(t, time.Minute, f.Other().End)
-	assert.Contains(t, settled(t, f, 80, 24, ":", "tries", "enter"), "until 0:10  (you are here)")
+func TestRewindingTwiceKeepsLongestAttempt(t *testing.T) {
+	f := newPlaygroundSession(t)
+	f.Advance(time.Minute, neverStop)
+	f.Rewind(20 * time.Second)
+	f.Rewind(10 * time.Second)
+	assert.Equal(t, time.Minute, f.PreviousBranch().End)
+	assert.Contains(t, settledScreen(t, f, 80, 24, ":", "tries", "enter"), "until 0:10  (you are here)")
 }
 
 // After a user command, the scenario's remaining steps do not run unless the user resumes them, and the screen says so.
-func TestAnActLeavesTheScenariosStepsBehind(t *testing.T) {
-	in, err := loadOne("node-failure")
+func TestUserCommandSuspendsScenarioSteps(t *testing.T) {
+	in, err := loadScenario("node-failure")
 	require.NoError(t, err)
 	f, err := session.New(in.Scenario, session.Options{Seed: 1})
 	require.NoError(t, err)
 	defer f.Close()
-	shown := fly(t, f, 80, 24, "$", "kubectl cordon worker-2", "enter", ":", "3:00", "enter")
-	assert.Len(t, f.Run.Report().Steps, 1)
+	shown := screensAfterKeys(t, f, 80, 24, "$", "kubectl cordon worker-2", "enter", ":", "3:00", "enter")
+	assert.Len(t, f.InteractiveRun.Report().Steps, 1)
 	assert.Contains(t, shown[2], "2 steps of the scenario will not run; f continues it.")
 	assert.Contains(t, shown[5], "never    2 steps of the scenario: f continues it")
 	assert.NotContains(t, shown[5], "OFF")
 
-	shown = fly(t, f, 80, 24, ":", "0:30", "enter", "f", ":", "3:00", "enter", "$", "kubectl cordon worker-3", "enter")
+	shown = screensAfterKeys(t, f, 80, 24, ":", "0:30", "enter", "f", ":", "3:00", "enter", "$", "kubectl cordon worker-3", "enter")
 	assert.Contains(t, shown[6], "worker-1 has been off since 1:00")
 	assert.Contains(t, shown[9], "worker-1 has been off since 1:00", "in spite of another command")
-	assert.Contains(t, fly(t, f, 80, 24, "u", "f")[1], "The scenario has stopped")
-	assert.Len(t, f.LeftBehind(), 1)
+	assert.Contains(t, screensAfterKeys(t, f, 80, 24, "u", "f")[1], "The scenario has stopped")
+	assert.Len(t, f.SuspendedSteps(), 1)
 }
 
 // A fault shows on screen immediately, and the output of one command does not block typing the next.
-func TestTheCockpitFollowsAtOnce(t *testing.T) {
-	f := flightOf(t)
-	shown := fly(t, f, 80, 24, "down", "down", "down", "b", "enter", "s", "b", "enter", "w", "esc", "up", "l")
+func TestUIUpdatesImmediately(t *testing.T) {
+	f := newPlaygroundSession(t)
+	shown := screensAfterKeys(t, f, 80, 24, "down", "down", "down", "b", "enter", "s", "b", "enter", "w", "esc", "up", "l")
 	assert.Contains(t, shown[4], "worker-1 has been off since 0:00")
 	assert.Contains(t, shown[7], "worker-1 has been off since 0:00")
 	assert.Contains(t, shown[8], "worker-1 loses power   ▶ fault crash worker-1", "what no component has noticed")
 	assert.NotContains(t, shown[11], "more line", "the last lines of a log are seen first")
-	shown = fly(t, f, 80, 24, "u", "u", "u", "$", "kubectl create pdb web --selector app=web --min-available 3", "enter",
+	shown = screensAfterKeys(t, f, 80, 24, "u", "u", "u", "$", "kubectl create pdb web --selector app=web --min-available 3", "enter",
 		"$", "kubectl drain worker-1 --ignore-daemonsets", "enter", ":", "0:20", "enter", "ctrl-c")
 	assert.Contains(t, shown[11], " stays on worker-1: its PodDisruptionBudget wants 3 ready, 3 are.", "why a drain hangs")
 	assert.Contains(t, shown[12], "worker-1 is cordoned")
-	shown = fly(t, f, 80, 24, "$", "kubectl get nodes", "enter", ":", "2:00", "enter")
+	shown = screensAfterKeys(t, f, 80, 24, "$", "kubectl get nodes", "enter", ":", "2:00", "enter")
 	assert.Contains(t, shown[2], "VERSION")
 	assert.Contains(t, shown[5], "playground  2:00")
 }
 
 // Pasted commands run one after another at the current time, even if the user views an earlier time meanwhile.
-func TestCommandsThatWaitDoNotGoBackInTime(t *testing.T) {
-	f := flightOf(t)
+func TestQueuedCommandsRunAtCurrentTime(t *testing.T) {
+	f := newPlaygroundSession(t)
 	screen := newScreen(t)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	for _, key := range []string{"$", "sleep 60\npwd\nkubectl cordon worker-2", "enter", "esc", "home"} {
 		cockpit.Press(screen, key)
 	}
-	for i := 0; i < 1000 && len(f.Acts) < 3; i++ {
+	for i := 0; i < 1000 && len(f.Actions) < 3; i++ {
 		cockpit.Pass(screen, time.Second/30)
 	}
-	require.Len(t, f.Acts, 3)
-	assert.Greater(t, f.Acts[1].At, time.Minute)
-	assert.Contains(t, text(screen), "LOOKING BACK from 1:0")
+	require.Len(t, f.Actions, 3)
+	assert.Greater(t, f.Actions[1].At, time.Minute)
+	assert.Contains(t, screenText(screen), "LOOKING BACK from 1:0")
 }
 
 // The screen blames the isolated machine, not its peers. After healing, the forecast no longer predicts any
 // consequences.
-func TestHealingEndsWhatWasToCome(t *testing.T) {
+func TestHealingClearsForecast(t *testing.T) {
 	thorough.Skip(t)
-	f := flightOf(t)
-	shown := settled(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
+	f := newPlaygroundSession(t)
+	shown := settledScreen(t, f, 80, 24, "$", "fault isolate cp-2", "enter", ":", "0:01", "enter")
 	assert.Contains(t, shown, "etcd 2/3 !")
 	assert.Contains(t, shown, "cut off  leads etcd")
 	assert.Contains(t, shown, "cp-1     a ·········································  control plane\n")
 	assert.Contains(t, shown, "is elected leader of etcd")
-	assert.NotContains(t, settled(t, f, 80, 24, "h"), "NotReady")
+	assert.NotContains(t, settledScreen(t, f, 80, 24, "h"), "NotReady")
 }
 
 // In an old release, controller managers wait for the kernel to detect a dead connection. The forecast shows when that
 // happens, instead of claiming that no leader will ever be elected.
-func TestTheEndOfADeadConnectionIsKnown(t *testing.T) {
+func TestForecastIncludesDeadConnectionTimeout(t *testing.T) {
 	thorough.Skip(t)
-	in, err := loadOne("../../test/scenarios/testdata/field/dead-connection-ends.yaml")
+	in, err := loadScenario("../../test/scenarios/testdata/field/dead-connection-ends.yaml")
 	require.NoError(t, err)
 	f, err := session.New(in.Scenario, session.Options{Seed: 2})
 	require.NoError(t, err)
 	defer f.Close()
-	shown := settled(t, f, 120, 30, ":", "5:00", "enter")
+	shown := settledScreen(t, f, 120, 30, ":", "5:00", "enter")
 	assert.Regexp(t, `in 11:32 +cp-\d takes over as controller manager`, shown)
 }
 
 // An output page scrolls to follow a command's output, like a terminal, unless the user has scrolled up.
-func TestAPageFollowsWhatIsPrinted(t *testing.T) {
-	f := flightOf(t)
+func TestOutputPageAutoScrolls(t *testing.T) {
+	f := newPlaygroundSession(t)
 	screen := newScreen(t)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	cockpit.Paste(screen, "echo one\nfor i in $(seq 100 200); do echo n$i; sleep 1; done\n")
 	wait := func(until int) string {
 		for i := 0; i < 1000 && f.Now() < time.Duration(until)*time.Second; i++ {
 			cockpit.Pass(screen, time.Second/30)
 		}
-		return text(screen)
+		return screenText(screen)
 	}
 	assert.Contains(t, wait(40), "n139")
 	cockpit.Press(screen, "k")
 	assert.NotContains(t, wait(60), "n142")
-	assert.Contains(t, text(screen), "n130")
+	assert.Contains(t, screenText(screen), "n130")
 	cockpit.Press(screen, "G")
 	assert.Contains(t, wait(80), "n179")
 }
@@ -350,7 +350,7 @@ func TestTheTopLineNamesTheCause(t *testing.T) {
 			for _, command := range strings.Split(c.commands, "; ") {
 				keys = append(keys, "$", command, "enter")
 			}
-			shown := settled(t, flightOf(t), 150, 24, append(keys, ":", c.at, "enter")...)
+			shown := settledScreen(t, newPlaygroundSession(t), 150, 24, append(keys, ":", c.at, "enter")...)
 			assert.Equal(t, c.sees, strings.TrimSpace(strings.Split(shown, "\n")[1]))
 		})
 	}
@@ -358,25 +358,25 @@ func TestTheTopLineNamesTheCause(t *testing.T) {
 
 // The s key starts the machine named in the status line, and the u key undoes a command together with the Ctrl-C that
 // interrupted it.
-func TestKeysActOnWhatTheTopLineNames(t *testing.T) {
-	shown := fly(t, flightOf(t), 80, 24, "$", "fault crash worker-1", "enter", "$", "fault crash lb-1", "enter", "s")
+func TestKeysActOnMachineInStatusLine(t *testing.T) {
+	shown := screensAfterKeys(t, newPlaygroundSession(t), 80, 24, "$", "fault crash worker-1", "enter", "$", "fault crash lb-1", "enter", "s")
 	assert.Contains(t, shown[6], "$ fault start lb-1")
-	shown = fly(t, flightOf(t), 80, 24, "$", "kubectl get pods -w", "enter", "esc", "ctrl-c", "u")
+	shown = screensAfterKeys(t, newPlaygroundSession(t), 80, 24, "$", "kubectl get pods -w", "enter", "esc", "ctrl-c", "u")
 	assert.Contains(t, shown[4], "stopped: kubectl get pods -w")
 	assert.Contains(t, shown[5], "undone: $ kubectl get pods -w")
-	shown = fly(t, flightOf(t), 80, 24, "$", "kubectl get nodes", "enter", "u")
+	shown = screensAfterKeys(t, newPlaygroundSession(t), 80, 24, "$", "kubectl get nodes", "enter", "u")
 	assert.Contains(t, shown[2], "VERSION")
 	assert.NotContains(t, shown[3], "VERSION", "what the command printed is undone, too")
 }
 
 // The ] and [ keys stop at each timeline event in turn, even while the simulation is running. The E key makes playback
 // pause at each event.
-func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
-	f := flightTo(t, "node-failure", 0)
+func TestPlaybackStopsAtEachTimelineEvent(t *testing.T) {
+	f := newSessionAt(t, "node-failure", 0)
 	screen := newScreen(t)
-	cockpit := drive(f)
+	cockpit := newUIDriver(f)
 	seconds := func() string {
-		clock, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text(screen), " node-failure")), " ")
+		clock, _, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(screenText(screen), " node-failure")), " ")
 		return clock
 	}
 	var halted, back, there []string
@@ -385,7 +385,7 @@ func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 	}
 	for range 6 {
 		cockpit.Press(screen, " ")
-		for strings.Contains(text(screen), "PLAYING") {
+		for strings.Contains(screenText(screen), "PLAYING") {
 			cockpit.Pass(screen, time.Second/30)
 		}
 		halted = append(halted, seconds())
@@ -410,34 +410,34 @@ func TestTimeStopsAtEachEventOfTheStory(t *testing.T) {
 		cockpit.Press(screen, key)
 	}
 	assert.Equal(t, "5:00", seconds(), "at a note")
-	assert.Contains(t, text(screen), "5:00  note  the pager goes off")
+	assert.Contains(t, screenText(screen), "5:00  note  the pager goes off")
 	cockpit.Press(screen, "e")
 	assert.Regexp(t, `^\d+:\d\d\.\d\d\d$`, seconds(), "events follow each other within milliseconds")
 }
 
 // A link encodes the typed commands, including special characters, and reopens the same run.
-func TestALinkHoldsWhatWasTyped(t *testing.T) {
-	f := flightOf(t)
+func TestLinkEncodesTypedCommands(t *testing.T) {
+	f := newPlaygroundSession(t)
 	for _, command := range []string{"fault crash worker-1", `echo "100 % & more" > '#notes'
 cat '#notes'`, "kubectl scale deployment web --replicas=5"} {
-		f.Advance(f.Now()+3*time.Second, never)
+		f.Advance(f.Now()+3*time.Second, neverStop)
 		f.Type(command)
 	}
-	f.Advance(20*time.Second, never)
+	f.Advance(20*time.Second, neverStop)
 	link := f.Link(f.Now())
 	loaded, err := (&cli.Request{}).Load(link)
 	require.NoError(t, err)
-	again, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Acts: loaded[0].Moment.Acts,
+	again, err := session.New(loaded[0].Scenario, session.Options{Seed: 1, Actions: loaded[0].Moment.Actions,
 		At: loaded[0].Moment.At})
 	require.NoError(t, err, link)
 	defer again.Close()
-	assert.Equal(t, f.Acts, again.Acts)
-	assert.Equal(t, f.Run.Report().Log.Digest(), again.Run.Report().Log.Digest())
+	assert.Equal(t, f.Actions, again.Actions)
+	assert.Equal(t, f.InteractiveRun.Report().Log.Digest(), again.InteractiveRun.Report().Log.Digest())
 }
 
 // On a control plane node, the w key explains the failing component, not why the Node is Ready.
-func TestWhyExplainsWhatDoesNotWork(t *testing.T) {
-	shown := fly(t, flightOf(t), 100, 40, "$", "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2",
+func TestWhyExplainsFailingComponent(t *testing.T) {
+	shown := screensAfterKeys(t, newPlaygroundSession(t), 100, 40, "$", "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2",
 		"enter", ":", "0:30", "enter", "down", "w")
 	assert.Contains(t, shown[7], "why pod/kube-system/etcd-cp-2")
 	assert.Contains(t, shown[7], "container etcd exited")

@@ -32,48 +32,48 @@ import (
 //
 // For the last two forms, lines that begin with a prompt are input and the rest is shell output.
 var (
-	quote   = regexp.MustCompile("(?s)<!-- begin: ([^\n]+) -->\n```\n(.*?)```\n<!-- end -->")
-	part    = regexp.MustCompile(`^(.*) \| sed -n '/(.+)/,/(.+)/p'$`)
-	some    = regexp.MustCompile(`^(.*) \| grep -E '(.+)'$`)
-	until   = regexp.MustCompile(`^(.*) \| sed '/(.+)/,[$]d'$`)
-	typedAt = regexp.MustCompile(`(?m)^\d+:\d\d(?:\.\d)? root@[\w-]+:\S*# (.*\n)`)
+	quotePattern       = regexp.MustCompile("(?s)<!-- begin: ([^\n]+) -->\n```\n(.*?)```\n<!-- end -->")
+	sedRangePattern    = regexp.MustCompile(`^(.*) \| sed -n '/(.+)/,/(.+)/p'$`)
+	grepPattern        = regexp.MustCompile(`^(.*) \| grep -E '(.+)'$`)
+	sedTruncatePattern = regexp.MustCompile(`^(.*) \| sed '/(.+)/,[$]d'$`)
+	promptLinePattern  = regexp.MustCompile(`(?m)^\d+:\d\d(?:\.\d)? root@[\w-]+:\S*# (.*\n)`)
 )
 
-const goesOn = "the session goes on"
+const sessionContinuesMarker = "the session goes on"
 
 // compareCommandPrefix identifies the commands that take hundreds of runs. Documents may quote only the comparisons
 // that the site includes.
-const comparison = "ksim topology compare"
+const compareCommandPrefix = "ksim topology compare"
 
 // slowQuotePattern matches quotes that take several seconds each to regenerate.
-var slow = regexp.MustCompile(`^output of ksim whatif `)
+var slowQuotePattern = regexp.MustCompile(`^output of ksim whatif `)
 
-var comparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
+var rerunComparisons = flag.Bool("comparisons", false, "with -run Documents: play the recorded runs again, for minutes")
 
 const recordedRuns = "../../internal/ui/studies/recorded.jsonl.gz"
 
 // comparisonOutputs returns the output of the site's topology comparisons, keyed by command. They use recorded runs, so
 // the recording must contain every run they need. With -comparisons, the recording must also match the current
 // simulation.
-func decided(t *testing.T) map[string]string {
+func comparisonOutputs(t *testing.T) map[string]string {
 	t.Helper()
-	from := studies.Recorded
-	if *comparisons {
+	from := studies.RecordedRuns
+	if *rerunComparisons {
 		from = nil
 	}
-	decisions, used, err := studies.Decisions(quiet(), from)
+	decisions, used, err := studies.Decisions(bufferedStreams(), from)
 	require.NoError(t, err)
 	if *update {
 		require.NoError(t, os.WriteFile(recordedRuns, used, 0o644))
 	} else {
-		assert.True(t, bytes.Equal(studies.Recorded, used),
+		assert.True(t, bytes.Equal(studies.RecordedRuns, used),
 			"%s is out of date: go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update", recordedRuns)
 	}
 	printed := map[string]string{}
-	agreeWithWhatIsPublished(t, decisions)
+	assertMatchesPublishedGuidance(t, decisions)
 	for _, d := range decisions {
 		var out strings.Builder
-		require.NoError(t, d.Text(layout.Page{Writer: &out, Width: quiet().Style("never").Width}))
+		require.NoError(t, d.Text(layout.Page{Writer: &out, Width: bufferedStreams().Style("never").Width}))
 		printed[d.Command] = out.String()
 	}
 	return printed
@@ -88,31 +88,31 @@ const (
 
 // TestDocumentsQuoteCurrentOutput checks that the output quoted in the README and the guide is up to date, ignoring
 // wall time.
-func TestDocumentsShowWhatIsPrinted(t *testing.T) {
-	known := decided(t)
-	for document, text := range documents(t) {
-		if !quote.MatchString(text) {
+func TestDocumentsQuoteCurrentOutput(t *testing.T) {
+	known := comparisonOutputs(t)
+	for document, text := range readDocuments(t) {
+		if !quotePattern.MatchString(text) {
 			continue
 		}
 		t.Run(document, func(t *testing.T) {
 			t.Parallel()
-			quotes := quote.FindAllStringSubmatchIndex(text, -1)
+			quotes := quotePattern.FindAllStringSubmatchIndex(text, -1)
 			var from, shown []string
 			quotes = slices.DeleteFunc(quotes, func(at []int) bool {
-				return !thorough.All() && slow.MatchString(text[at[2]:at[3]])
+				return !thorough.All() && slowQuotePattern.MatchString(text[at[2]:at[3]])
 			})
 			for _, at := range quotes {
 				from, shown = append(from, text[at[2]:at[3]]), append(shown, text[at[4]:at[5]])
 			}
-			printed := printedNow(t, known, from, shown)
+			printed := currentOutputs(t, known, from, shown)
 			if !*update {
 				for i := range from {
-					assert.Equal(t, timeless(printed[i]), timeless(shown[i]), "%s: go test ./cmd/ksim -run Documents -update", from[i])
+					assert.Equal(t, stripWallTime(printed[i]), stripWallTime(shown[i]), "%s: go test ./cmd/ksim -run Documents -update", from[i])
 				}
 				return
 			}
 			for i := len(quotes) - 1; i >= 0; i-- {
-				if timeless(printed[i]) == timeless(shown[i]) {
+				if stripWallTime(printed[i]) == stripWallTime(shown[i]) {
 					continue
 				}
 				text = text[:quotes[i][4]] + printed[i] + text[quotes[i][5]:]
@@ -123,22 +123,22 @@ func TestDocumentsShowWhatIsPrinted(t *testing.T) {
 }
 
 // currentOutputs returns the current ksim output for each quote.
-func printedNow(t *testing.T, known map[string]string, from, shown []string) []string {
+func currentOutputs(t *testing.T, known map[string]string, from, shown []string) []string {
 	t.Helper()
 	var printed []string
 	for i := 0; i < len(from); i++ {
 		command, ok := strings.CutPrefix(from[i], "output of ")
-		require.True(t, ok, "%q: want \"output of COMMAND\", or after a session \"%s\"", from[i], goesOn)
+		require.True(t, ok, "%q: want \"output of COMMAND\", or after a session \"%s\"", from[i], sessionContinuesMarker)
 		args := strings.Fields(strings.TrimPrefix(strings.TrimPrefix(command, "go run ./cmd/"), "ksim "))
 		if args[0] != "shell" {
 			printed = append(printed, outputOf(t, known, command))
 			continue
 		}
 		first := i
-		for i+1 < len(from) && from[i+1] == goesOn {
+		for i+1 < len(from) && from[i+1] == sessionContinuesMarker {
 			i++
 		}
-		printed = append(printed, sessionOf(t, args, shown[first:i+1])...)
+		printed = append(printed, replayShellQuotes(t, args, shown[first:i+1])...)
 	}
 	return printed
 }
@@ -146,8 +146,8 @@ func printedNow(t *testing.T, known map[string]string, from, shown []string) []s
 // outputOf runs a quoted command and applies its sed or grep filter to the output.
 func outputOf(t *testing.T, known map[string]string, command string) string {
 	t.Helper()
-	lines, end := part.FindStringSubmatch(command), until.FindStringSubmatch(command)
-	picked := some.FindStringSubmatch(command)
+	lines, end := sedRangePattern.FindStringSubmatch(command), sedTruncatePattern.FindStringSubmatch(command)
+	picked := grepPattern.FindStringSubmatch(command)
 	if picked != nil {
 		command = picked[1]
 	}
@@ -158,9 +158,9 @@ func outputOf(t *testing.T, known map[string]string, command string) string {
 		command = end[1]
 	}
 	var out bytes.Buffer
-	streams := quiet()
+	streams := bufferedStreams()
 	streams.Out = &out
-	if strings.HasPrefix(command, comparison) {
+	if strings.HasPrefix(command, compareCommandPrefix) {
 		require.NotEmpty(t, known[command], "%s is not among the decisions of the site", command)
 		out.WriteString(known[command])
 	} else {
@@ -210,24 +210,24 @@ func linesWith(t *testing.T, text, pattern string) string {
 
 // replayShellQuotes runs the commands of several quotes in one shell session and returns the resulting transcript of
 // each quote.
-func sessionOf(t *testing.T, args, shown []string) []string {
+func replayShellQuotes(t *testing.T, args, shown []string) []string {
 	t.Helper()
 	var typed strings.Builder
 	for _, text := range shown {
-		for _, match := range typedAt.FindAllStringSubmatch(text, -1) {
+		for _, match := range promptLinePattern.FindAllStringSubmatch(text, -1) {
 			typed.WriteString(match[1])
 		}
 	}
 	file := filepath.Join(t.TempDir(), "transcript")
-	streams := quiet()
+	streams := bufferedStreams()
 	streams.In = strings.NewReader(typed.String())
 	Main(append(args, "--transcript", file), streams) // The exit status is that of the last command and is ignored.
 	written, err := os.ReadFile(file)
 	require.NoError(t, err)
-	prompts := append(typedAt.FindAllStringIndex(string(written), -1), []int{len(written)})
+	prompts := append(promptLinePattern.FindAllStringIndex(string(written), -1), []int{len(written)})
 	var printed []string
 	for _, text := range shown {
-		count := len(typedAt.FindAllString(text, -1))
+		count := len(promptLinePattern.FindAllString(text, -1))
 		require.Greater(t, len(prompts), count, "the shell ended before: %s", text)
 		printed = append(printed, string(written[prompts[0][0]:prompts[count][0]]))
 		prompts = prompts[count:]

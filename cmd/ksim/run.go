@@ -8,7 +8,7 @@ import (
 )
 
 func newRunCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Run{}
+	o := &studies.RunOptions{}
 	cmd := &cobra.Command{
 		Use:   "run <scenario>...",
 		Short: "Run scenarios and report what happened",

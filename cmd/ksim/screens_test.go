@@ -22,7 +22,7 @@ import (
 
 // The terminal UI matches its golden text files at key moments. After a change, run with -update and review the diff as
 // a new user would see it.
-func TestScreensAreAsTheyWereLookedAt(t *testing.T) {
+func TestScreensMatchGolden(t *testing.T) {
 	for i, moment := range []struct {
 		name, scenario string
 		at             time.Duration
@@ -36,61 +36,61 @@ func TestScreensAreAsTheyWereLookedAt(t *testing.T) {
 		if i != 1 && !thorough.All() {
 			continue
 		}
-		f := flightTo(t, moment.scenario, moment.at)
+		f := newSessionAt(t, moment.scenario, moment.at)
 		for _, size := range [][2]int{{60, 20}, {80, 24}, {120, 40}, {200, 60}} {
 			keys := []string{"esc"}
 			for range moment.selected {
 				keys = append(keys, "down")
 			}
-			golden(t, fmt.Sprintf("%s-%dx%d", moment.name, size[0], size[1]), settled(t, f, size[0], size[1], keys...))
+			assertGolden(t, fmt.Sprintf("%s-%dx%d", moment.name, size[0], size[1]), settledScreen(t, f, size[0], size[1], keys...))
 		}
 	}
 }
 
 // The output of --print matches what a terminal of the same size shows.
-func TestAPrintedScreenIsThatOfATerminal(t *testing.T) {
-	f := flightTo(t, "node-failure", 160*time.Second)
+func TestPrintMatchesTerminalScreen(t *testing.T) {
+	f := newSessionAt(t, "node-failure", 160*time.Second)
 	for _, size := range [][2]int{{40, 10}, {80, 24}, {200, 60}} {
-		assert.Equal(t, settled(t, f, size[0], size[1], "esc"), cockpit.Print(f, size[0], size[1]))
+		assert.Equal(t, settledScreen(t, f, size[0], size[1], "esc"), cockpit.Print(f, size[0], size[1]))
 	}
 }
 
 // Each view shows the cluster state at the selected time.
-func TestViewsAreAsTheyWereLookedAt(t *testing.T) {
-	f := flightTo(t, "node-failure", 160*time.Second)
+func TestViewsMatchGolden(t *testing.T) {
+	f := newSessionAt(t, "node-failure", 160*time.Second)
 	for _, view := range []string{"pods -n default", "nodes", "events", "machines", "etcd", "story", "scenario"} {
 		keys := append([]string{":"}, strings.Split(view, "")...)
-		shown := fly(t, f, 100, 30, append(keys, "enter")...)
+		shown := screensAfterKeys(t, f, 100, 30, append(keys, "enter")...)
 		name, _, _ := strings.Cut(view, " ")
-		golden(t, "view-"+name, shown[len(shown)-1])
+		assertGolden(t, "view-"+name, shown[len(shown)-1])
 	}
-	back := fly(t, f, 100, 30, ":", "n", "o", "enter", "[", "[")
+	back := screensAfterKeys(t, f, 100, 30, ":", "n", "o", "enter", "[", "[")
 	assert.Contains(t, back[3], "NotReady")
 	assert.NotContains(t, back[5], "NotReady", "at the start")
 }
 
-func flightTo(t *testing.T, scenario string, at time.Duration) *session.Session {
+func newSessionAt(t *testing.T, scenario string, at time.Duration) *session.Session {
 	loaded, err := cli.LoadMoments([]string{scenario})
 	require.NoError(t, err)
 	f, err := session.New(loaded[0].Scenario, session.Options{Seed: 1})
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
-	f.Advance(at, never)
+	f.Advance(at, neverStop)
 	return f
 }
 
-func golden(t *testing.T, name, is string) {
+func assertGolden(t *testing.T, name, got string) {
 	file := filepath.Join("testdata", "screens", name+".txt")
 	if *update {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-		require.NoError(t, os.WriteFile(file, []byte(is), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 	}
-	was, err := os.ReadFile(file)
-	require.NoError(t, err, "go test ./cmd/ksim -run LookedAt -update writes it")
-	assert.Equal(t, string(was), is, file)
+	want, err := os.ReadFile(file)
+	require.NoError(t, err, "go test ./cmd/ksim -run MatchGolden -update writes it")
+	assert.Equal(t, string(want), got, file)
 }
 
-func keysIn(words string) []string {
+func parseKeys(words string) []string {
 	keys := strings.Fields(words)
 	for i := range keys {
 		keys[i] = strings.Replace(keys[i], "space", " ", 1)
@@ -99,8 +99,8 @@ func keysIn(words string) []string {
 }
 
 // Each key sequence opens the view that a user would expect.
-func TestKeysLeadWhereTheirUsersExpect(t *testing.T) {
-	f := flightTo(t, "quorum-loss", 100*time.Second)
+func TestKeysOpenExpectedViews(t *testing.T) {
+	f := newSessionAt(t, "quorum-loss", 100*time.Second)
 	for _, c := range []struct{ keys, sees, not string }{
 		{"down down down enter", "$ kubectl get pods --field-selector spec.nodeName=worker-1 -A", "kube-system"},
 		{"G enter", "no answer within 10 s", "web"},
@@ -122,7 +122,7 @@ func TestKeysLeadWhereTheirUsersExpect(t *testing.T) {
 		{": leases enter", "kube-scheduler", "ENDED 0"},
 		{"b / drain enter enter", "$ kubectl drain cp-1", "MAINTAIN"},
 	} {
-		shown := fly(t, f, 120, 40, keysIn(c.keys)...)
+		shown := screensAfterKeys(t, f, 120, 40, parseKeys(c.keys)...)
 		assert.Contains(t, shown[len(shown)-1], c.sees, c.keys)
 		if c.not != "" {
 			assert.NotContains(t, shown[len(shown)-1], c.not, c.keys)
@@ -131,19 +131,19 @@ func TestKeysLeadWhereTheirUsersExpect(t *testing.T) {
 }
 
 // A click selects a row, jumps to a time on a timeline strip, opens an already selected row, or activates a key hint.
-func TestTheMouseDoesWhatKeysDo(t *testing.T) {
+func TestMouseMirrorsKeyboardActions(t *testing.T) {
 	screen := newScreen(t)
 	screen.SetSize(80, 24)
-	cockpit := drive(flightTo(t, "node-failure", 160*time.Second))
+	cockpit := newUIDriver(newSessionAt(t, "node-failure", 160*time.Second))
 	cockpit.Settle(screen)
 	click := func(what string) string {
-		for y, line := range strings.Split(text(screen), "\n") {
+		for y, line := range strings.Split(screenText(screen), "\n") {
 			if before, _, found := strings.Cut(line, what); found {
 				cockpit.Click(screen, utf8.RuneCountInString(before)+1, y, tcell.Button1)
-				return text(screen)
+				return screenText(screen)
 			}
 		}
-		t.Fatalf("%s is not there: %s", what, text(screen))
+		t.Fatalf("%s is not there: %s", what, screenText(screen))
 		return ""
 	}
 	assert.Contains(t, click("worker-3"), ">worker-3")
@@ -152,12 +152,12 @@ func TestTheMouseDoesWhatKeysDo(t *testing.T) {
 	assert.Contains(t, click("esc back"), "NEXT")
 	assert.Contains(t, click("[OFF, NotReady"), "LOOKING BACK from 2:40")
 	cockpit.Click(screen, 1, 1, tcell.WheelDown)
-	assert.Contains(t, text(screen), ">worker-2")
+	assert.Contains(t, screenText(screen), ">worker-2")
 }
 
 // A filter only hides rows: shortcut keys still take all machines into account.
 func TestAFilterChangesNoCommand(t *testing.T) {
-	shown := fly(t, flightOf(t), 120, 40, "$", "fault isolate worker-1", "enter", "/", "cp-1", "enter", "b", "esc", "h")
+	shown := screensAfterKeys(t, newPlaygroundSession(t), 120, 40, "$", "fault isolate worker-1", "enter", "/", "cp-1", "enter", "b", "esc", "h")
 	assert.Contains(t, shown[6], "cut off or break cp-1, worker-1")
 	assert.Contains(t, shown[6], "its links ...")
 	assert.Contains(t, shown[8], "healed: worker-1 is cut off")
@@ -165,27 +165,27 @@ func TestAFilterChangesNoCommand(t *testing.T) {
 
 // A probe on a powered-off machine sends no requests, so the state of its target is unknown.
 func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
-	from := strings.Replace(textOf("playground"), "from: admin", "from: cp-1", 1)
+	from := strings.Replace(scenarioText("playground"), "from: admin", "from: cp-1", 1)
 	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(from)})
 	require.NoError(t, err)
 	f, err := session.New(s, session.Options{Seed: 1})
 	require.NoError(t, err)
 	defer f.Close()
-	shown := fly(t, f, 80, 24, "$", "fault crash cp-1", "enter", ":", "0:30", "enter", ":", "traffic", "enter")
+	shown := screensAfterKeys(t, f, 80, 24, "$", "fault crash cp-1", "enter", ":", "0:30", "enter", ":", "traffic", "enter")
 	assert.Regexp(t, `\n users .*\[SILENT *\]  silent: cp-1 is off !`, shown[5])
 	assert.Regexp(t, `users +0:00 +now +none sent +cp-1 has no power`, shown[8])
 }
 
 // The other workers are full, so the forecast must not claim that the dead worker's pods will be rescheduled.
-func TestNobodyIsPromisedANodeThatHasNoRoom(t *testing.T) {
-	screen := settled(t, flightTo(t, "no-room", 160*time.Second), 200, 40, "esc")
+func TestForecastDoesNotRescheduleOntoFullNodes(t *testing.T) {
+	screen := settledScreen(t, newSessionAt(t, "no-room", 160*time.Second), 200, 40, "esc")
 	assert.Regexp(t, `NEXT(.|\n)*wait for a node`, screen)
 	assert.NotContains(t, screen, "replaced")
 }
 
 // Workloads with the same name are distinguished by their namespaces.
-func TestNamesakesShowTheirNamespaces(t *testing.T) {
-	shown := fly(t, flightOf(t), 80, 24, "$", "kubectl create namespace shop", "enter", "$",
+func TestSameNameWorkloadsShowNamespace(t *testing.T) {
+	shown := screensAfterKeys(t, newPlaygroundSession(t), 80, 24, "$", "kubectl create namespace shop", "enter", "$",
 		"kubectl create deployment web --image web -n shop", "enter", ":", "0:10", "enter")
 	assert.Regexp(t, `\n web +·+`, shown[8])
 	assert.Regexp(t, `\n shop/web +[·#]+`, shown[8])

@@ -54,11 +54,11 @@ func cmdStatus(ts *testscript.TestScript, _ bool, args []string) {
 // cmdTimeless is a testscript command that copies a report without its nondeterministic wall time, as in "timeless
 // stdout report.txt".
 func cmdTimeless(ts *testscript.TestScript, _ bool, args []string) {
-	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(timeless(ts.ReadFile(args[0]))), 0o644))
+	ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(stripWallTime(ts.ReadFile(args[0]))), 0o644))
 }
 
 // stripWallTime removes the wall time from a report's verdict line.
-func timeless(report string) string {
+func stripWallTime(report string) string {
 	lines := strings.Split(report, "\n")
 	for i, line := range lines {
 		if before, after, ok := strings.Cut(line, " of cluster in "); ok {

@@ -13,7 +13,7 @@ import (
 
 // TestSealedDrillRevealsNothing checks that the terminal UI never shows the fault or the grading of a sealed drill,
 // even after "done".
-func TestASealedDrillTellsNothing(t *testing.T) {
+func TestSealedDrillRevealsNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	from, err := scenario.Builtin("node-repair")
 	require.NoError(t, err)
@@ -29,22 +29,22 @@ func TestASealedDrillTellsNothing(t *testing.T) {
 	for exam, ends := range map[string]string{ // any order: each case is checked independently
 		"": "Hand in the file ann.yaml", "week-7": "What you typed is kept for the exam. Go back to the exam",
 	} {
-		f, err := session.New(s, session.Options{Seed: 1, Drill: "play", Word: "exam.yaml", Student: "ann", Exam: exam})
+		f, err := session.New(s, session.Options{Seed: 1, Drill: "play", ScenarioName: "exam.yaml", Student: "ann", Exam: exam})
 		require.NoError(t, err)
 		defer f.Close()
-		assert.Contains(t, untold(t, drive(f)), ends)
+		assert.Contains(t, finishSealedDrill(t, newUIDriver(f)), ends)
 	}
 }
 
 // finishSealedDrill completes a sealed drill, checks that it reveals nothing, and returns the text of the screens.
-func untold(t *testing.T, d *driver) string {
+func finishSealedDrill(t *testing.T, d *uiDriver) string {
 	screen := ""
 	for _, command := range []string{"wait 10s", "done", ":scenario"} {
 		d.Cockpit.Paste(command)
 		d.Key("enter")
 		d.wait()
 		d.Cockpit.Settle()
-		for _, line := range d.Pieces(120, 40) {
+		for _, line := range d.RenderSpans(120, 40) {
 			for _, piece := range line {
 				screen += piece.Text
 			}

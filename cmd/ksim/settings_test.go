@@ -31,27 +31,27 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 				thorough.OneOf(25, t)
 			}
 			t.Parallel()
-			original, unchanged, err := playWith(name)
+			original, unchanged, err := runWithSettings(name)
 			require.NoError(t, err)
-			if drill.Is(original) {
+			if drill.IsDrill(original) {
 				t.Skip("a drill")
 			}
 			for _, change := range changesToTry(t, original, unchanged) {
 				t.Run(change, func(t *testing.T) {
-					variant, run, err := playWith(name, change)
+					variant, run, err := runWithSettings(name, change)
 					if err != nil {
 						t.Log(err)
-						assertUnderstandable(t, err, change)
+						assertValidRejection(t, err, change)
 						return
 					}
-					assertTrueStory(t, original, variant, run, unchanged)
+					assertVariantReport(t, original, variant, run, unchanged)
 				})
 			}
 
 			suggested := original.Suggestion(unchanged.DecisiveSettings())
 			require.NotEmpty(t, suggested, "each report ends with a setting to try")
 			for _, change := range append(slices.Clone(original.Try), suggested) {
-				variant, _, err := playWith(name, change)
+				variant, _, err := runWithSettings(name, change)
 				require.NoError(t, err, "it suggests %s", change)
 				if name != "the-dead-flag" { // this scenario demonstrates a flag that has no effect
 					assert.Empty(t, variant.Warnings, "it suggests %s", change)
@@ -62,19 +62,19 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 }
 
 // runWithSettings runs a built-in scenario as "ksim run --set" does. An error means that the settings were rejected.
-func playWith(name string, set ...string) (scenario *scenario.Scenario, run *story.Run, err error) {
-	in, err := (&cli.Request{Set: set, Trusting: true}).LoadOne(name)
+func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, run *story.RunRecord, err error) {
+	in, err := (&cli.Request{Set: set, SkipValidation: true}).LoadOne(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	run, err = story.Play(in.Scenario, in.Moment.Seed, runner.Options{Quiet: true})
+	run, err = story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{OmitEvents: true})
 	if err != nil {
 		panic(err)
 	}
-	return in.Scenario, run, in.CheckBegan(run)
+	return in.Scenario, run, in.CheckStarted(run)
 }
 
-func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.Run) []string {
+func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord) []string {
 	changes := []string{"controlPlanes=1", "controlPlanes=3", "controlPlanes=5"}
 	for _, name := range unchanged.DecisiveSettings() {
 		setting, known := s.Setting(name)
@@ -94,36 +94,36 @@ func changesToTry(t *testing.T, s *scenario.Scenario, unchanged *story.Run) []st
 }
 
 // validRejection matches the acceptable reasons for rejecting a changed setting.
-var understandable = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
+var validRejection = regexp.MustCompile(`^(its step ".*" needs .*, which this cluster does not have` +
 	`|the only control plane node would never reach its own API server through this load balancer, .*)$`)
 
-func assertUnderstandable(t *testing.T, err error, change string) {
+func assertValidRejection(t *testing.T, err error, change string) {
 	var refusal *scenario.VariantError
 	if !errors.As(err, &refusal) {
 		assert.ErrorContains(t, err, "--set "+change+": this cannot be set: ")
 		return
 	}
 	for _, reason := range refusal.Reasons {
-		assert.Regexp(t, understandable, reason)
+		assert.Regexp(t, validRejection, reason)
 	}
 }
 
 // assertVariantReport checks that the report of a modified scenario omits the author's claims, and that the change took
 // effect in the run.
-func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.Run) {
+func assertVariantReport(t *testing.T, original, variant *scenario.Scenario, run, unchanged *story.RunRecord) {
 	var err error
-	run.Diff, err = story.Baseline{Hurried: true, Play: func([]*scenario.Scenario, []uint64) ([]*story.Run, error) {
-		return []*story.Run{unchanged}, nil
-	}}.Compare(variant, []*story.Run{run})
+	run.Diff, err = story.Baseline{SkipExtraSeeds: true, RunAll: func([]*scenario.Scenario, []uint64) ([]*story.RunRecord, error) {
+		return []*story.RunRecord{unchanged}, nil
+	}}.Compare(variant, []*story.RunRecord{run})
 	require.NoError(t, err)
 	for _, line := range run.Diff.Lines() {
 		t.Log(line.Text)
 	}
 	var text strings.Builder
-	story.Text(&text, run, story.Style{Width: 10_000})
+	story.WriteText(&text, run, story.Style{Width: 10_000})
 	report := text.String()
 
-	assert.Equal(t, runner.Open, run.Result.Verdict)
+	assert.Equal(t, runner.Undecided, run.Result.Verdict)
 	assert.Contains(t, report, "Compared with the unchanged scenario")
 	assert.NotRegexp(t, `(?m)[✗✓]|^(pass|fail) |, wanted \d|does not match`, report)
 	firstSentence, _, _ := strings.Cut(strings.ReplaceAll(original.Lesson, "`", ""), "\n")
@@ -133,7 +133,7 @@ func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, un
 		assert.Empty(t, step.Headline())
 	}
 
-	change := variant.Changes()[0]
+	change := variant.Overrides()[0]
 	if change.Name == "controlPlanes" {
 		servers := 0
 		for _, machine := range run.Before.Machines {
@@ -146,11 +146,11 @@ func assertTrueStory(t *testing.T, original, variant *scenario.Scenario, run, un
 	}
 	setting, _ := variant.Setting(change.Name)
 	assert.Equal(t, change.Value, setting.Value)
-	assertWaitsFollow(t, run, change)
+	assertWaitsUseNewValue(t, run, change)
 }
 
 // assertWaitsUseNewValue checks that the events attributed to a changed timeout waited for the new value.
-func assertWaitsFollow(t *testing.T, run *story.Run, change scenario.Param) {
+func assertWaitsUseNewValue(t *testing.T, run *story.RunRecord, change scenario.Param) {
 	value := change.Value
 	switch change.Name {
 	case "leaseDurationSeconds":

@@ -16,7 +16,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-const ownScenario = `ksim: 1
+const customScenario = `ksim: 1
 name: mine
 title: A worker <dies>
 duration: 2m
@@ -32,16 +32,16 @@ questions:
 func TestSite(t *testing.T) {
 	thorough.Skip(t)
 	course, folder := t.TempDir(), filepath.Join(t.TempDir(), "public", "ksim")
-	require.NoError(t, os.WriteFile(filepath.Join(course, "mine.yaml"), []byte(ownScenario), 0o644))
-	assert.Contains(t, runs(t, cli.ExitOK, "site", folder, course, "--base", "https://example.org/ksim", "--engine=false"),
+	require.NoError(t, os.WriteFile(filepath.Join(course, "mine.yaml"), []byte(customScenario), 0o644))
+	assert.Contains(t, runKsim(t, cli.ExitOK, "site", folder, course, "--base", "https://example.org/ksim", "--engine=false"),
 		"1 scenario")
-	assert.Equal(t, 5, standsAlone(t, folder)) // includes the course page and its lesson
+	assert.Equal(t, 5, assertSelfContained(t, folder)) // includes the course page and its lesson
 	page, err := os.ReadFile(filepath.Join(folder, "scenarios", "mine", "index.html"))
 	require.NoError(t, err)
 	assert.Contains(t, string(page), "A worker &lt;dies&gt;")
 	assert.Contains(t, string(page), ">ksim play mine.yaml<")
 	again := folder + "-again"
-	runs(t, cli.ExitOK, "site", again, course, "--base", "https://example.org/ksim", "--engine=false")
+	runKsim(t, cli.ExitOK, "site", again, course, "--base", "https://example.org/ksim", "--engine=false")
 	for _, file := range []string{"data/home.js", "scenarios/mine/index.html", "course/mine/index.html"} {
 		one, err := os.ReadFile(filepath.Join(folder, file))
 		require.NoError(t, err)
@@ -50,9 +50,9 @@ func TestSite(t *testing.T) {
 		assert.True(t, bytes.Equal(one, two), "%s: the same bytes each time", file)
 	}
 	other := filepath.Join(t.TempDir(), "other.yaml")
-	require.NoError(t, os.WriteFile(other, []byte(strings.Replace(ownScenario, "mine", "other", 1)), 0o644))
+	require.NoError(t, os.WriteFile(other, []byte(strings.Replace(customScenario, "mine", "other", 1)), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(again, "CNAME"), nil, 0o644))
-	runs(t, cli.ExitOK, "site", again, other, "--engine=false")
+	runKsim(t, cli.ExitOK, "site", again, other, "--engine=false")
 	assert.NoDirExists(t, filepath.Join(again, "scenarios", "mine"), "a page of the older site")
 	assert.FileExists(t, filepath.Join(again, "CNAME"))
 	t.Run("a lesson", func(t *testing.T) { answerALesson(t, filepath.Join(folder, "course", "mine")) })
@@ -64,8 +64,8 @@ func TestSite(t *testing.T) {
 func TestTheWholeSite(t *testing.T) {
 	thorough.Skip(t)
 	folder := filepath.Join(t.TempDir(), "public")
-	runs(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")
-	standsAlone(t, folder)
+	runKsim(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")
+	assertSelfContained(t, folder)
 	chapter, err := os.ReadFile(filepath.Join(folder, "guide", "02-worker-dies", "index.html"))
 	require.NoError(t, err)
 	assert.Contains(t, string(chapter), `<a href="../../course/node-failure/index.html"><code>ksim learn node-failure</code></a>`)
@@ -79,7 +79,7 @@ func TestTheWholeSite(t *testing.T) {
 
 // assertSelfContained checks that every link and resource of every page exists and that nothing is loaded from other
 // sites. It returns the number of pages.
-func standsAlone(t *testing.T, folder string) (pages int) {
+func assertSelfContained(t *testing.T, folder string) (pages int) {
 	t.Helper()
 	require.NoError(t, filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
 		if !strings.HasSuffix(path, ".html") {
@@ -105,14 +105,14 @@ func standsAlone(t *testing.T, folder string) (pages int) {
 
 // TestSiteDoesNotOverwriteOtherFiles checks that a directory with unrelated files is left untouched, and that an
 // invalid base URL is rejected before anything is written.
-func TestASiteReplacesNothingElse(t *testing.T) {
+func TestSiteDoesNotOverwriteOtherFiles(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "thesis.txt"), nil, 0o644))
-	assert.Contains(t, runs(t, cli.ExitUsage, "site", folder), "holds other files")
-	assert.Contains(t, runs(t, cli.ExitUsage, "site"), "want a folder to write to, or --open")
-	assert.Contains(t, runs(t, cli.ExitUsage, "site", "--open", "node-failure"), "ksim site public node-failure")
-	assert.Contains(t, runs(t, cli.ExitUsage, "site", folder+"/new", "--base", "example.org"), "want an address as in")
-	assert.Contains(t, runs(t, cli.ExitUsage, "site", folder+"/new", folder), "no scenario files")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "site", folder), "holds other files")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "site"), "want a folder to write to, or --open")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "site", "--open", "node-failure"), "ksim site public node-failure")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "site", folder+"/new", "--base", "example.org"), "want an address as in")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "site", folder+"/new", folder), "no scenario files")
 	assert.NoDirExists(t, folder+"/new")
 }
 
@@ -121,7 +121,7 @@ func TestASiteReplacesNothingElse(t *testing.T) {
 func answerALesson(t *testing.T, folder string) {
 	t.Helper()
 	var seen []string
-	operate(t, folder, `
+	runPageScript(t, folder, `
 const parts = [host, forms[0], document.getElementById('end')]
 const text = () => parts.map(part => part.innerText).join(' ').replace(/\s+/g, ' ')
 setTimeout(() => {
@@ -140,21 +140,21 @@ setTimeout(() => {
 }
 
 // runPageScript opens a directory's index.html in a browser and runs a script in it.
-func operate(t *testing.T, folder, script string, seen any) {
+func runPageScript(t *testing.T, folder, script string, seen any) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(folder, "index.html"))
 	require.NoError(t, err)
 	file := filepath.Join(folder, "driven.html")
 	driven := strings.Replace(string(page), "</html>", "<script>"+script+"</script></html>", 1)
 	require.NoError(t, os.WriteFile(file, []byte(driven), 0o644))
-	browsed(t, file, seen)
+	loadInBrowser(t, file, seen)
 }
 
 // breakAMachine clicks a machine on the home page and checks the start and end of the resulting run.
 func breakAMachine(t *testing.T, folder string) {
 	t.Helper()
 	var seen [][]string
-	operate(t, folder, `
+	runPageScript(t, folder, `
 picture.boxes.get('worker-1').click()
 const {range} = picture, text = () => [picture.boxes.get('worker-1'), picture.requests, picture.told.lastElementChild]
   .map(element => element.textContent.replace(/\s+/g, ' '))

@@ -13,10 +13,10 @@ import (
 )
 
 // A shorter grace period detects a dead node correspondingly sooner, but marks more healthy nodes NotReady.
-func TestSweepShowsWhatASettingGivesAndCosts(t *testing.T) {
+func TestSweepShowsBenefitAndCostOfSetting(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
-	run := func(status int, args ...string) string { return runs(t, status, args...) }
+	run := func(status int, args ...string) string { return runKsim(t, status, args...) }
 	command := []string{"sweep", "node-failure", "-o", "json", "--set",
 		"flags.kube-controller-manager.node-monitor-grace-period=20s,50s"}
 	whole := run(cli.ExitOK, command...)

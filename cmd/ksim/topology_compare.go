@@ -8,7 +8,7 @@ import (
 )
 
 func newTopologyCompareCommand(s *cli.Streams) *cobra.Command {
-	o := &studies.Topologies{}
+	o := &studies.TopologyCompare{}
 	cmd := &cobra.Command{
 		Use:   "compare <topology>...",
 		Short: "Compare what users lose in each topology when its parts fail",

@@ -23,7 +23,7 @@ import (
 
 // conclusionChecks defines, for each kind of conclusion, what the runs that it cites must show. The lost argument
 // returns the fraction of a probe's requests that failed in one of those runs.
-var proofs = []struct {
+var conclusionChecks = []struct {
 	text *regexp.Regexp
 	hold func(lost func(run int, probe string) float64) bool
 }{
@@ -48,7 +48,7 @@ var proofs = []struct {
 }
 
 // Every conclusion of a comparison is supported by the runs that it cites, and a policy violation sets the exit status.
-func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
+func TestConclusionsHoldInCitedRuns(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("small.yaml", []byte("cluster: {topology: single, workers: 2}\n"+
@@ -58,7 +58,7 @@ func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 	run := func(status int, args []string, into any) {
 		t.Helper()
 		var out, errors bytes.Buffer
-		s := quiet()
+		s := bufferedStreams()
 		s.Out, s.Err = &out, &errors
 		require.Equal(t, status, Main(args, s), "%v: %s", args, errors.String())
 		require.NoError(t, json.Unmarshal(out.Bytes(), into), "%v", args)
@@ -94,7 +94,7 @@ func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 			return 0
 		}
 		known := false
-		for i, proof := range proofs {
+		for i, proof := range conclusionChecks {
 			if proof.text.MatchString(s.Text) {
 				known, proved[i] = true, true
 				assert.True(t, proof.hold(lost), s.Text)
@@ -102,7 +102,7 @@ func TestConclusionsHoldInTheRunsThatTheyName(t *testing.T) {
 		}
 		assert.True(t, known, "nothing proves: %s", s.Text)
 	}
-	assert.Len(t, proved, len(proofs))
+	assert.Len(t, proved, len(conclusionChecks))
 }
 
 func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
@@ -124,7 +124,7 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 		`fsync: "slow", want a duration`:                  {"single", "--set", "disk.fsync=1ms,slow"},
 		`--budget: -1m0s, want 0s to 24h`:                 {"single", "--budget", "-1m"},
 	} {
-		s := quiet()
+		s := bufferedStreams()
 		var errors bytes.Buffer
 		s.Err = &errors
 		assert.Equal(t, cli.ExitUsage, Main(append([]string{"topology", "compare"}, args...), s))
@@ -133,14 +133,14 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 }
 
 // Planned maintenance alone can violate a policy, even if all failure rates are zero.
-func TestAPolicyCanBeMissedThroughPlannedWorkAlone(t *testing.T) {
+func TestPlannedMaintenanceAloneCanViolatePolicy(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("one.yaml", []byte("cluster: {topology: single, workers: 1}\n"+
 		"policy: {write: {minutesPerYear: 1}}\n"), 0o644))
 	rates := []byte("machine: {perYear: 0}\ndisk: {perYear: 0}\nzone: {perYear: 0}\n")
 	require.NoError(t, os.WriteFile("rates.yaml", rates, 0o644))
-	s := quiet()
+	s := bufferedStreams()
 	var out bytes.Buffer
 	s.Out = &out
 	args := []string{"topology", "compare", "one.yaml", "--failures", "1", "--budget", "0s", "--rates", "rates.yaml"}
@@ -150,16 +150,16 @@ func TestAPolicyCanBeMissedThroughPlannedWorkAlone(t *testing.T) {
 
 // The HTML report states its command and the checksum of that command's output. A cited run reproduces its number, and
 // settings from the file and from --set apply to the runs.
-func TestTheDocumentToSignCanBeChecked(t *testing.T) {
+func TestDecisionReportIsReproducible(t *testing.T) {
 	thorough.Skip(t)
 	t.Chdir(t.TempDir())
 	file := "title: <b>Mine</b>\ncluster: {topology: single, workers: 1, network: {latency: 5ms}}\n"
 	require.NoError(t, os.WriteFile("mine.yaml", []byte(file), 0o644))
 	command := "topology compare mine.yaml --set disk.fsync=1ms,100ms --failures 1 --budget 0s"
-	runs(t, cli.ExitOK, append(strings.Fields(command), "--question", "Is <this> disk enough?", "--shard", "1/1",
+	runKsim(t, cli.ExitOK, append(strings.Fields(command), "--question", "Is <this> disk enough?", "--shard", "1/1",
 		"--results", "all.jsonl")...)
-	page := runs(t, cli.ExitOK, "merge", "all.jsonl", "-o", "html")
-	data := runs(t, cli.ExitOK, "merge", "all.jsonl", "-o", "json")
+	page := runKsim(t, cli.ExitOK, "merge", "all.jsonl", "-o", "html")
+	data := runKsim(t, cli.ExitOK, "merge", "all.jsonl", "-o", "json")
 	for _, want := range []string{"<h1>Is &lt;this&gt; disk enough?</h1>", "&lt;b&gt;Mine", "etcd advises less than 10 ms",
 		`The runs favour <i class="name">fsync=1ms</i>.`, fmt.Sprintf("%x", sha256.Sum256([]byte(data))), "Signature"} {
 		assert.Contains(t, page, want)
@@ -171,7 +171,7 @@ func TestTheDocumentToSignCanBeChecked(t *testing.T) {
 	}
 
 	var found struct {
-		Topologies []struct{ Slow []outage.Times }
+		Topologies []struct{ Slow []outage.LatencyResult }
 	}
 	require.NoError(t, json.Unmarshal([]byte(data), &found))
 	fast, slow := found.Topologies[0].Slow[0], found.Topologies[1].Slow[0]
@@ -180,36 +180,36 @@ func TestTheDocumentToSignCanBeChecked(t *testing.T) {
 	args, err := shell.Fields(slow.Run, nil)
 	require.NoError(t, err)
 	var run struct{ Traffic []struct{ P50 float64 } }
-	require.NoError(t, json.Unmarshal([]byte(runs(t, cli.ExitOK, append(args[1:], "-o", "json")...)), &run))
+	require.NoError(t, json.Unmarshal([]byte(runKsim(t, cli.ExitOK, append(args[1:], "-o", "json")...)), &run))
 	assert.InDelta(t, run.Traffic[0].P50, slow.Write.P50, 1e-6)
 }
 
 // assertMatchesPublishedGuidance checks the site's comparisons against the guidance and measurements cited in
 // docs/decisions.md, and thereby the prose around the output quoted there.
-func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
+func assertMatchesPublishedGuidance(t *testing.T, decisions []studies.Decision) {
 	t.Helper()
 	of := map[string]*outage.Review{}
 	for _, d := range decisions {
 		of[d.Name] = d.Review
 	}
-	minutes := func(name string, i int, p outage.Promise) float64 {
+	minutes := func(name string, i int, p outage.SLO) float64 {
 		return of[name].Topologies[i].Promises[p].MinutesPerYear.Total()
 	}
 	for _, name := range []string{"one-or-three", "one-balancer-or-two"} {
 		assert.Contains(t, of[name].Answer.Verdict, "The runs favour stacked-3-two-balancers", name)
-		assert.Greater(t, minutes(name, 0, outage.Write), 5*minutes(name, 1, outage.Write), name)
+		assert.Greater(t, minutes(name, 0, outage.SLOWrite), 5*minutes(name, 1, outage.SLOWrite), name)
 	}
 	assert.Contains(t, of["stacked-or-external"].Answer.Verdict, "The answer is open")
 
 	// A write to an etcd follower takes two round trips. The probe adds two to the load balancer and one behind it.
 	zones := of["distant-zones"].Topologies
-	assert.InDelta(t, 5*0.048, zones[2].Notable()[0].Write.P50-zones[0].Notable()[0].Write.P50, 0.02)
+	assert.InDelta(t, 5*0.048, zones[2].NotableLatencies()[0].Write.P50-zones[0].NotableLatencies()[0].Write.P50, 0.02)
 	assert.Empty(t, zones[1].Guidance)
 	assert.NotEmpty(t, zones[2].Guidance)
 
 	// With this disk, steady writes took 285 ms on real etcd and 210 to 480 ms on a real API server.
 	disks := of["slow-disks"].Topologies
-	assert.InDelta(t, 0.35, disks[2].Notable()[0].Write.P50, 0.15)
+	assert.InDelta(t, 0.35, disks[2].NotableLatencies()[0].Write.P50, 0.15)
 	assert.NotEmpty(t, disks[1].Guidance)
 	assert.Contains(t, of["slow-disks"].Answer.Verdict, "The runs favour fsync=1ms.")
 
@@ -219,6 +219,6 @@ func agreeWithWhatIsPublished(t *testing.T, decisions []studies.Decision) {
 	assert.Contains(t, of["fast-failover"].Answer.Verdict, "trade-off")
 
 	// With a proxy on each node, external clients depend on a single machine, but workers do not.
-	assert.Greater(t, minutes("own-balancers", 3, outage.Write), 5*minutes("own-balancers", 0, outage.Write))
-	assert.Less(t, minutes("own-balancers", 3, outage.Heartbeat), 1.5*minutes("own-balancers", 0, outage.Heartbeat))
+	assert.Greater(t, minutes("own-balancers", 3, outage.SLOWrite), 5*minutes("own-balancers", 0, outage.SLOWrite))
+	assert.Less(t, minutes("own-balancers", 3, outage.SLOHeartbeat), 1.5*minutes("own-balancers", 0, outage.SLOHeartbeat))
 }

@@ -53,7 +53,7 @@ is 1 if any loss or drain violates it.`,
 	flags.StringArrayVar(&o.Drain, "drain", nil, "drain only this: node/NAME")
 	flags.StringArrayVarP(&o.Filename, "filename", "f", nil,
 		"file, folder, archive or etcd snapshot with the cluster; - is standard input")
-	flags.DurationVar(&o.For, "for", studies.LookFor,
+	flags.DurationVar(&o.For, "for", studies.DefaultObservationTime,
 		"how long to run after each loss; with --maintenance, how long each upgrade takes")
 	flags.StringArrayVar(&o.Lose, "lose", nil, "lose only this: node/NAME, zone/NAME or control-plane/NAME")
 	flags.BoolVar(&o.Maintenance, "maintenance", false, "plan an order of drains and upgrades, and play it")

@@ -15,91 +15,91 @@ import (
 )
 
 // rootCauseCase pairs a command with an object whose state only that command can explain.
-type crime struct {
+type rootCauseCase struct {
 	command string // the command that should be blamed; the first one, if there are several
-	asked   string
-	after   time.Duration // delay between the command and the query
-	masters bool          // the case needs three control plane nodes
+	object  string
+	delay   time.Duration // delay between the command and the query
+	needsHA bool          // the case needs three control plane nodes
 }
 
 // newLeader is a placeholder for the most recently elected etcd leader.
 const newLeader = "new leader"
 
 // rootCauseCases are faults that target worker-1, the API, or a current leader.
-var crimes = []crime{
-	{command: "fault crash worker-1", asked: "node/worker-1", after: time.Minute},
-	{command: "ssh worker-1 systemctl stop kubelet", asked: "no/worker-1", after: time.Minute},
-	{command: "fault isolate worker-1", asked: "node/worker-1", after: time.Minute},
-	{command: "fault pause worker-1 --for 2m", asked: "nodes/worker-1", after: time.Minute},
-	{command: "fault pause kubelet@worker-1 --for 2m", asked: "node/worker-1", after: time.Minute},
-	{command: "fault partition worker-1 cp-1", asked: "node/worker-1", after: time.Minute},
-	{command: "fault crash lb-1", asked: "node/worker-1", after: time.Minute, masters: true},
-	{command: "fault partition worker-1 lb-1", asked: "node/worker-1", after: time.Minute, masters: true},
-	{command: "fault crash etcd/leader", asked: newLeader, after: 10 * time.Second, masters: true},
-	{command: "fault pause etcd@etcd/leader --for 10s", asked: newLeader, after: 20 * time.Second, masters: true},
-	{command: "fault crash lb-1", asked: "traffic/writes", after: 20 * time.Second, masters: true},
-	{command: "fault kill kube-apiserver@cp-1", asked: "traffic/writes", after: 15 * time.Second},
-	{command: "fault pause etcd@cp-1 --for 30s", asked: "traffic/writes", after: 20 * time.Second},
-	{command: "fault pause kube-apiserver@cp-1 --for 30s", asked: "traffic/writes", after: 20 * time.Second},
-	{command: "fault crash worker-1", asked: "po/app", after: 7 * time.Minute},
-	{command: "kubectl drain worker-1 --force --ignore-daemonsets", asked: "po/app", after: 10 * time.Second},
-	{command: "fault pause kube-scheduler@holder/kube-scheduler --for 40s", asked: "lease/kube-system/kube-scheduler",
-		after: 30 * time.Second, masters: true},
-	{command: "fault kill pod/app", asked: "pod/app", after: 10 * time.Second},
-	{command: "fault skew-clock worker-1 -10m", asked: "node/worker-1", after: time.Minute},
-	{command: "fault drop-link worker-1 cp-1 100%", asked: "node/worker-1", after: time.Minute},
-	{command: "fault partition cp-1 worker-1 --one-way", asked: "node/worker-1", after: 2 * time.Minute},
-	{command: "ssh worker-1 systemctl stop containerd", asked: "node/worker-1", after: time.Minute},
-	{command: "ssh cp-1 mv /etc/kubernetes/manifests/etcd.yaml /root/", asked: "traffic/writes", after: 30 * time.Second},
-	{command: "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/", asked: "server/apiserver/cp-1",
-		after: 30 * time.Second, masters: true},
-	{command: "fault crash cp-2 cp-3", asked: "traffic/writes", after: 30 * time.Second, masters: true},
-	{command: "kubectl delete node worker-1", asked: "pod/app", after: 2 * time.Minute},
-	{command: "fault crash holder/kube-controller-manager", after: 40 * time.Second, masters: true,
-		asked: "lease/kube-system/kube-controller-manager"},
+var rootCauseCases = []rootCauseCase{
+	{command: "fault crash worker-1", object: "node/worker-1", delay: time.Minute},
+	{command: "ssh worker-1 systemctl stop kubelet", object: "no/worker-1", delay: time.Minute},
+	{command: "fault isolate worker-1", object: "node/worker-1", delay: time.Minute},
+	{command: "fault pause worker-1 --for 2m", object: "nodes/worker-1", delay: time.Minute},
+	{command: "fault pause kubelet@worker-1 --for 2m", object: "node/worker-1", delay: time.Minute},
+	{command: "fault partition worker-1 cp-1", object: "node/worker-1", delay: time.Minute},
+	{command: "fault crash lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
+	{command: "fault partition worker-1 lb-1", object: "node/worker-1", delay: time.Minute, needsHA: true},
+	{command: "fault crash etcd/leader", object: newLeader, delay: 10 * time.Second, needsHA: true},
+	{command: "fault pause etcd@etcd/leader --for 10s", object: newLeader, delay: 20 * time.Second, needsHA: true},
+	{command: "fault crash lb-1", object: "traffic/writes", delay: 20 * time.Second, needsHA: true},
+	{command: "fault kill kube-apiserver@cp-1", object: "traffic/writes", delay: 15 * time.Second},
+	{command: "fault pause etcd@cp-1 --for 30s", object: "traffic/writes", delay: 20 * time.Second},
+	{command: "fault pause kube-apiserver@cp-1 --for 30s", object: "traffic/writes", delay: 20 * time.Second},
+	{command: "fault crash worker-1", object: "po/app", delay: 7 * time.Minute},
+	{command: "kubectl drain worker-1 --force --ignore-daemonsets", object: "po/app", delay: 10 * time.Second},
+	{command: "fault pause kube-scheduler@holder/kube-scheduler --for 40s", object: "lease/kube-system/kube-scheduler",
+		delay: 30 * time.Second, needsHA: true},
+	{command: "fault kill pod/app", object: "pod/app", delay: 10 * time.Second},
+	{command: "fault skew-clock worker-1 -10m", object: "node/worker-1", delay: time.Minute},
+	{command: "fault drop-link worker-1 cp-1 100%", object: "node/worker-1", delay: time.Minute},
+	{command: "fault partition cp-1 worker-1 --one-way", object: "node/worker-1", delay: 2 * time.Minute},
+	{command: "ssh worker-1 systemctl stop containerd", object: "node/worker-1", delay: time.Minute},
+	{command: "ssh cp-1 mv /etc/kubernetes/manifests/etcd.yaml /root/", object: "traffic/writes", delay: 30 * time.Second},
+	{command: "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/", object: "server/apiserver/cp-1",
+		delay: 30 * time.Second, needsHA: true},
+	{command: "fault crash cp-2 cp-3", object: "traffic/writes", delay: 30 * time.Second, needsHA: true},
+	{command: "kubectl delete node worker-1", object: "pod/app", delay: 2 * time.Minute},
+	{command: "fault crash holder/kube-controller-manager", delay: 40 * time.Second, needsHA: true,
+		object: "lease/kube-system/kube-controller-manager"},
 }
 
 // unrelatedCommands cannot cause the effect queried in any of the rootCauseCases.
-var innocent = []string{"kubectl get nodes", "fault crash worker-2", "fault slow-disk worker-2 3ms",
+var unrelatedCommands = []string{"kubectl get nodes", "fault crash worker-2", "fault slow-disk worker-2 3ms",
 	"fault skew-clock worker-3 1s", "fault slow-link worker-2 worker-3 20ms", "fault heal worker-3",
 	"fault start worker-2", "kubectl get pods -A", "ssh worker-3 systemctl restart kubelet", "kubectl cordon worker-3"}
 
 // harmlessCommands affect worker-1, but their effects are over before the real fault is injected.
-var harmless = []string{"fault heal", "fault slow-disk worker-1 3ms", "fault slow-link worker-1 cp-1 5ms",
+var harmlessCommands = []string{"fault heal", "fault slow-disk worker-1 3ms", "fault slow-link worker-1 cp-1 5ms",
 	"fault kill kube-proxy@worker-1", "ssh worker-1 systemctl restart kubelet", "fault pause worker-1 --for 1s",
 	"fault pause kubelet@worker-1 --for 500ms"}
 
 // TestWhyBlamesCorrectCommand runs command sequences in which only one command can have caused the queried effect, and
 // checks that "why" names it.
-func TestWhyNamesTheGuiltyCommand(t *testing.T) {
-	sequences := len(crimes)
-	if *longer {
+func TestWhyBlamesCorrectCommand(t *testing.T) {
+	sequences := len(rootCauseCases)
+	if *longerFlag {
 		sequences *= 4
 	}
 	for seed := range uint64(sequences) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
-			c := crimes[int(seed)%len(crimes)]
-			text := strings.ReplaceAll(sequenceOf(&c, random), "\t", "  ")
+			c := rootCauseCases[int(seed)%len(rootCauseCases)]
+			text := strings.ReplaceAll(generateScenario(&c, random), "\t", "  ")
 			scenario, err := scenario.Parse(scenario.Source{Name: "who", Data: []byte(text)})
 			require.NoError(t, err, text)
-			outcome, err := story.Play(scenario, seed+1, runner.Options{Quiet: true, AllEvents: true})
+			outcome, err := story.Simulate(scenario, seed+1, runner.Options{OmitEvents: true, AllEvents: true})
 			require.NoError(t, err)
-			if c.asked == newLeader {
+			if c.object == newLeader {
 				for _, e := range outcome.Trace {
 					if e.Reason == "BecameLeader" {
-						c.asked = e.Object
+						c.object = e.Object
 					}
 				}
 			}
-			a, err := outcome.Explain(c.asked, story.Never, false)
+			a, err := outcome.Explain(c.object, story.Never, false)
 			require.NoError(t, err, text)
 			last := a.Links[len(a.Links)-1]
 			if !strings.HasPrefix(story.CommandOf(outcome, &last.Event), c.command) {
 				var chain strings.Builder
-				story.WhyText(&chain, outcome, a.Links, story.Style{Width: 120})
-				t.Errorf("%s was blamed for %s, not %s:\n%s%s", story.CommandOf(outcome, &last.Event), c.asked,
+				story.WriteCausalChain(&chain, outcome, a.Links, story.Style{Width: 120})
+				t.Errorf("%s was blamed for %s, not %s:\n%s%s", story.CommandOf(outcome, &last.Event), c.object,
 					c.command, &chain, text)
 			}
 		})
@@ -108,19 +108,19 @@ func TestWhyNamesTheGuiltyCommand(t *testing.T) {
 
 // generateScenario returns a scenario that mixes the case's command with unrelated ones, sometimes within the same
 // script.
-func sequenceOf(c *crime, random *rand.Rand) string {
+func generateScenario(c *rootCauseCase, random *rand.Rand) string {
 	at := 20 * time.Second
 	var steps strings.Builder
 	step := func(lines ...string) {
 		fmt.Fprintf(&steps, "\t- at: %s\n\t\trun: |\n\t\t\t%s\n", at, strings.Join(lines, "\n\t\t\t"))
 		at += time.Duration(1+random.IntN(4)) * time.Second
 	}
-	any := func() string { return innocent[random.IntN(len(innocent))] }
+	any := func() string { return unrelatedCommands[random.IntN(len(unrelatedCommands))] }
 	for range random.IntN(3) {
 		step(any())
 	}
 	if random.IntN(2) == 0 {
-		step(harmless[random.IntN(len(harmless))])
+		step(harmlessCommands[random.IntN(len(harmlessCommands))])
 		at += 3 * time.Second
 	}
 	began := at
@@ -136,7 +136,7 @@ func sequenceOf(c *crime, random *rand.Rand) string {
 		step(any())
 	}
 	masters := "topology: single"
-	if c.masters {
+	if c.needsHA {
 		masters = "controlPlanes: 3"
 	}
 	return fmt.Sprintf(`ksim: 1
@@ -151,5 +151,5 @@ manifests:
     metadata: {name: app}
     spec: {nodeName: worker-1, containers: [{name: app, image: app}]}
 steps:
-%s`, masters, began+c.after, &steps)
+%s`, masters, began+c.delay, &steps)
 }

@@ -32,7 +32,7 @@ func TestTemplatesPassWithAndWithoutTheirOptionalParts(t *testing.T) {
 				file := filepath.Join(t.TempDir(), name)
 				require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 				var out bytes.Buffer
-				streams := quiet()
+				streams := bufferedStreams()
 				streams.Out = &out
 				streams.Err = &out
 				assert.Equal(t, cli.ExitOK, Main(append(args, file), streams), "%s\n%s", text, &out)

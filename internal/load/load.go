@@ -56,26 +56,26 @@ func IsFile(nameOrPath string) bool {
 // fileError is a file system error with a user-friendly message. It wraps the cause, so errors.Is still matches
 // fs.ErrNotExist and similar errors.
 type fileError struct {
-	place string
-	cause error
+	location string
+	cause    error
 }
 
-func (e *fileError) Error() string { return e.place + ": " + files.Reason(e.cause) }
+func (e *fileError) Error() string { return e.location + ": " + files.Reason(e.cause) }
 func (e *fileError) Unwrap() error { return e.cause }
 
 // ReadFile reads a file or, if name is a directory, the Kubernetes objects in the files it contains. A sealed drill (an
 // obfuscated exercise file) is unsealed. wanted describes the expected file for error messages, as in "a scenario
 // file".
 func ReadFile(name, wanted string) (scenario.Source, error) {
-	data, err := files.Read(name, files.Most)
+	data, err := files.Read(name, files.MaxFileSize)
 	if errors.Is(err, fs.ErrNotExist) {
-		return scenario.Source{}, &fileError{place: name, cause: err}
+		return scenario.Source{}, &fileError{location: name, cause: err}
 	}
 	if err != nil {
-		return scenario.Source{}, &fileError{place: name + ":1:1", cause: err}
+		return scenario.Source{}, &fileError{location: name + ":1:1", cause: err}
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		if !dump.IsState(data) {
+		if !dump.IsClusterState(data) {
 			return scenario.Source{}, fmt.Errorf("%s:1:1: a folder without the Nodes or running Pods of a cluster; want %s",
 				name, wanted)
 		}
@@ -96,7 +96,7 @@ func openerIn(folder string) func(name string) ([]byte, error) {
 			return nil, err
 		}
 		defer root.Close()
-		data, err := files.In(root.FS(), path.Clean(name), files.Most)
+		data, err := files.ReadFS(root.FS(), path.Clean(name), files.MaxFileSize)
 		if err != nil {
 			return nil, errors.New(files.Reason(err))
 		}
@@ -127,7 +127,7 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 
 // ParseSettings parses the NAME=VALUE arguments of the --set flag. If the value of "topology" is a path, it is replaced
 // by the cluster section of that file. Giving one name two different values is an error.
-func Settings(pairs []string) ([]scenario.Param, error) {
+func ParseSettings(pairs []string) ([]scenario.Param, error) {
 	var params []scenario.Param
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")

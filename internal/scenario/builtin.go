@@ -27,14 +27,14 @@ func Themes() []string {
 func Builtins() []string {
 	var names []string
 	for _, theme := range Themes() {
-		names = append(names, BuiltinsOf(theme)...)
+		names = append(names, BuiltinsInTheme(theme)...)
 	}
 	slices.Sort(names)
 	return names
 }
 
 // BuiltinsInTheme returns the sorted names of the built-in scenarios in a theme.
-func BuiltinsOf(theme string) []string {
+func BuiltinsInTheme(theme string) []string {
 	files, err := fs.Glob(scenarios.Files, theme+"/*.yaml")
 	if err != nil {
 		panic(err) // cannot fail: the glob pattern is valid
@@ -49,7 +49,7 @@ func BuiltinsOf(theme string) []string {
 // Builtin returns the source file of a built-in scenario. The error for an unknown name suggests similar names.
 func Builtin(name string) (Source, error) {
 	for _, theme := range Themes() {
-		if !slices.Contains(BuiltinsOf(theme), name) {
+		if !slices.Contains(BuiltinsInTheme(theme), name) {
 			continue
 		}
 		data, err := scenarios.Files.ReadFile(theme + "/" + name + ".yaml")
@@ -77,7 +77,7 @@ func Summaries() ([]Summary, error) {
 	var all []Summary
 	for _, theme := range Themes() {
 		first := len(all)
-		for _, name := range BuiltinsOf(theme) {
+		for _, name := range BuiltinsInTheme(theme) {
 			data, err := scenarios.Files.ReadFile(theme + "/" + name + ".yaml")
 			if err != nil {
 				return nil, err
@@ -158,7 +158,7 @@ func Course() []Chapter {
 // a full parse. A section starts at an unindented key.
 func summarize(from Source) (*Summary, error) {
 	parts, text := map[string]bool{}, string(from.Data)
-	begins := append(atEdge.FindAllStringSubmatchIndex(text, -1), []int{len(text)})
+	begins := append(topLevelKeyPattern.FindAllStringSubmatchIndex(text, -1), []int{len(text)})
 	head := ""
 	for i, at := range begins[:len(begins)-1] {
 		key := text[at[2]:at[3]]
@@ -172,7 +172,7 @@ func summarize(from Source) (*Summary, error) {
 			}
 		}
 	}
-	c, err := read(Source{Name: from.Name, Data: []byte(head)}, nil, nil)
+	c, err := decodeSource(Source{Name: from.Name, Data: []byte(head)}, nil, nil)
 	if err == nil {
 		err = c.Problems.Err()
 	}
@@ -183,7 +183,7 @@ func summarize(from Source) (*Summary, error) {
 	for _, s := range c.Steps {
 		length = ptr.Deref(s.At, length+ptr.Deref(s.After, 0))
 	}
-	length = ptr.Deref(c.Duration, length+AfterLastStep)
+	length = ptr.Deref(c.Duration, length+DefaultTimeAfterLastStep)
 	return &Summary{Level: cmp.Or(c.Level, Levels()[0]), Title: c.Title, Claims: append([]string{}, c.Claims...),
 		Minutes: int(math.Ceil(length.Minutes())), Questions: parts["questions"], Drill: parts["grade"],
 		Lesson: c.Lesson}, nil
@@ -195,15 +195,15 @@ func Levels() []string { return []string{"beginner", "intermediate", "advanced"}
 // IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
 // scenario.
 func IsManifest(data []byte) bool {
-	isScenario := bytes.Contains(data, []byte("ksim")) && ofScenario.Match(data) // try the cheap substring test first, since files can be 60 MiB
-	return !isScenario && ofObject.Match(data)
+	isScenario := bytes.Contains(data, []byte("ksim")) && scenarioKeyPattern.Match(data) // try the cheap substring test first, since files can be 60 MiB
+	return !isScenario && objectKeyPattern.Match(data)
 }
 
 var (
-	atEdge     = regexp.MustCompile(`(?m)^([A-Za-z]+):`)
-	ofScenario = regexp.MustCompile(`(?m)^["']?ksim["']?\s*:`)
-	notInName  = regexp.MustCompile(`[^a-z0-9]+`)
-	ofObject   = regexp.MustCompile(`(?m)^\s*[{[]?\s*["']?(apiVersion|kind)["']?\s*:`)
+	topLevelKeyPattern = regexp.MustCompile(`(?m)^([A-Za-z]+):`)
+	scenarioKeyPattern = regexp.MustCompile(`(?m)^["']?ksim["']?\s*:`)
+	invalidNameChars   = regexp.MustCompile(`[^a-z0-9]+`)
+	objectKeyPattern   = regexp.MustCompile(`(?m)^\s*[{[]?\s*["']?(apiVersion|kind)["']?\s*:`)
 )
 
 // FromManifests builds a scenario that applies the given Kubernetes manifests to the default cluster and expects their
@@ -211,7 +211,7 @@ var (
 // error is a *source.Problems.
 func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	first := files[0].Name
-	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(strings.TrimSuffix(path.Base(first),
+	name := strings.Trim(invalidNameChars.ReplaceAllString(strings.ToLower(strings.TrimSuffix(path.Base(first),
 		path.Ext(first))), "-"), "-")
 	text := fmt.Sprintf("ksim: 1\nname: %q\nduration: 3m\n", cmp.Or(name, "manifests"))
 	from := Source{Name: first, Data: []byte(text), Manifests: files}
@@ -231,7 +231,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	}
 	steps, expected, seen := []entry{made}, []entry{}, map[string]bool{}
 	for _, o := range s.ManifestObjects() {
-		condition := comesUp(o.Resource.Plural, o.Namespace, o.Name)
+		condition := readyCondition(o.Resource.Plural, o.Namespace, o.Name)
 		object := fmt.Sprintf("%s %s/%s", strings.ToLower(o.Resource.GVK.Kind), o.Namespace, o.Name)
 		if condition == "" || seen[object] {
 			continue
@@ -258,7 +258,7 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 
 // readyCondition returns a CEL condition that holds when the named workload is ready, or "" if the resource is not a
 // workload.
-func comesUp(plural, namespace, name string) string {
+func readyCondition(plural, namespace, name string) string {
 	which := fmt.Sprintf("o, o.metadata.name == %q && o.metadata.namespace == %q", name, namespace)
 	switch plural {
 	case "deployments", "statefulsets", "replicasets", "replicationcontrollers":

@@ -71,7 +71,7 @@ func componentsWithFlag(name string, release *api.Release) []string {
 			accepting = append(accepting, component)
 		}
 	}
-	if len(modelling) > 0 && meansTheSameEverywhere(name) {
+	if len(modelling) > 0 && isSharedFlag(name) {
 		return modelling // setting the flag on components that ignore it would only cause a warning
 	}
 	components := append(modelling, accepting...)
@@ -87,7 +87,7 @@ func componentsWithFlag(name string, release *api.Release) []string {
 }
 
 // isSharedFlag reports whether a single value of the flag makes sense for every component that has it.
-func meansTheSameEverywhere(flag string) bool {
+func isSharedFlag(flag string) bool {
 	return slices.Contains([]string{"leader-elect", leaseDurationFlag, renewDeadlineFlag, retryPeriodFlag,
 		"leader-elect-resource-lock", "leader-elect-resource-namespace", "kube-api-qps", "kube-api-burst",
 		"kube-api-content-type", "feature-gates", "profiling", "v"}, flag)
@@ -105,7 +105,7 @@ func (s *Scenario) flagValue(component, name string) string {
 		return ""
 	}
 	if d, err := time.ParseDuration(flag.DefValue); err == nil && flag.Value.Type() == "duration" {
-		return Duration(d)
+		return FormatDuration(d)
 	}
 	return flag.DefValue
 }
@@ -127,7 +127,7 @@ var flagSuccessors = map[string]string{
 
 // describeMissingFlag explains why a release lacks a flag from api.VersionedFlags: it names the release that added the
 // flag, or the release that removed it and its replacement.
-func missingFlag(component, name string, release *api.Release) string {
+func describeMissingFlag(component, name string, release *api.Release) string {
 	text := fmt.Sprintf("%s %s has no flag %q", component, release.MinorVersion(), name)
 	for _, flag := range api.VersionedFlags() {
 		switch {
@@ -183,7 +183,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	for i, f := range flags {
 		switch {
 		case !release.HasFlag(component, f.Name):
-			issues = append(issues, flagIssue{index: i, message: missingFlag(component, f.Name, release)})
+			issues = append(issues, flagIssue{index: i, message: describeMissingFlag(component, f.Name, release)})
 		case slices.Contains(accepted, f.Name):
 			issues = append(
 				issues,
@@ -195,7 +195,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 				source.Suggest(f.Name, append(modelled, accepted...))), false, false})
 		default:
 			if err := set.Set(f.Name, f.Value); err != nil {
-				issues = append(issues, flagIssue{i, lastPart(err), true, false})
+				issues = append(issues, flagIssue{i, flagErrorText(err), true, false})
 			}
 			if gates, ok := set.Lookup(f.Name).Value.(interface{ Ignored() []string }); ok && len(gates.Ignored()) > 0 {
 				issues = append(issues, flagIssue{i, fmt.Sprintf("%s of %s has no effect for %s: ksim does not model it", f.Name,
@@ -223,7 +223,7 @@ func checkEtcdFlags(flags []spec.Flag) []flagIssue {
 		case err != nil && strings.HasPrefix(err.Error(), "flag provided but not defined"):
 			issues = append(issues, flagIssue{i, "etcd has no flag " + fmt.Sprintf("%q", f.Name), false, false})
 		case err != nil && strings.HasPrefix(err.Error(), "invalid argument"):
-			issues = append(issues, flagIssue{i, lastPart(err), true, false})
+			issues = append(issues, flagIssue{i, flagErrorText(err), true, false})
 		default:
 			argv = append(argv, arg)
 			if len(accepted) > 0 {
@@ -241,7 +241,7 @@ func checkEtcdFlags(flags []spec.Flag) []flagIssue {
 }
 
 // flagErrorText returns a pflag error message with Go function names, such as "strconv.ParseInt:", removed.
-func lastPart(err error) string {
+func flagErrorText(err error) string {
 	text := err.Error()
 	for _, noise := range []string{"strconv.ParseInt: ", "strconv.ParseUint: ", "strconv.ParseBool: ", "time: "} {
 		text = strings.ReplaceAll(text, noise, "")

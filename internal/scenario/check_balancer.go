@@ -17,13 +17,13 @@ import (
 
 // Limits on load balancer settings. They are ksim's own, not taken from upstream.
 const (
-	maxBalancers = 2
-	leastInter   = 100 * time.Millisecond // more frequent health checks would dominate the simulation's running time
+	maxBalancers           = 2
+	minHealthCheckInterval = 100 * time.Millisecond // more frequent health checks would dominate the simulation's running time
 )
 
 // balancerDefaults returns the defaults of a kind of load balancer, and the names of the settings that it accepts.
 // It returns nil for an unknown kind.
-func balancerDefaults(kind spec.Kind, in *LoadBalancer) (lb *spec.LoadBalancer, settings string) {
+func balancerDefaults(kind spec.BalancerKind, in *LoadBalancer) (lb *spec.LoadBalancer, settings string) {
 	const cloudSettings = "check inter fall rise hairpin"
 	switch kind {
 	case spec.HAProxy, spec.Keepalived:
@@ -31,7 +31,7 @@ func balancerDefaults(kind spec.Kind, in *LoadBalancer) (lb *spec.LoadBalancer, 
 	case spec.PerNode:
 		return proxyDefaults(in.Proxy)
 	case spec.KubeVIP:
-		return &spec.LoadBalancer{On: spec.OnControlPlanes}, "on lease balance"
+		return &spec.LoadBalancer{Placement: spec.OnControlPlanes}, "on lease balance"
 	case spec.DNS:
 		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // An estimate of the default TTL of most DNS providers; not measured.
 	case spec.AWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
@@ -61,16 +61,16 @@ func proxyDefaults(proxy string) (lb *spec.LoadBalancer, settings string) {
 }
 
 // haproxyDefaults returns the defaults and accepted settings of HAProxy, with or without keepalived's check script.
-func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
+func haproxyDefaults(kind spec.BalancerKind, on spec.Placement) (lb *spec.LoadBalancer, settings string) {
 	// HAProxy defaults to inter 2s, fall 3 and rise 2 (configuration manual, section 5.2).
-	lb = &spec.LoadBalancer{On: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
+	lb = &spec.LoadBalancer{Placement: cmp.Or(on, spec.OnMachines), Check: "/healthz", Inter: 2 * time.Second, Fall: 3, Rise: 2,
 		Timeout: time.Hour, Count: 1}
 	settings = "on check inter fall rise timeout nopreempt advertInt priority"
 	if kind == spec.Keepalived {
-		lb.On, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
+		lb.Placement, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
 	}
 	switch {
-	case lb.On == spec.OnControlPlanes:
+	case lb.Placement == spec.OnControlPlanes:
 		return lb, settings
 	case kind == spec.Keepalived:
 		return lb, settings + " zones"
@@ -80,12 +80,12 @@ func haproxyDefaults(kind spec.Kind, on spec.Placement) (lb *spec.LoadBalancer, 
 
 // checkLoadBalancer validates the load balancer settings and stores them in the cluster spec. By default, a cluster has
 // a load balancer only if it has several control plane nodes.
-func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
+func (c *checker) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	b := cmp.Or(in.LoadBalancer, &LoadBalancer{Off: s.ControlPlanes <= 1})
 	if b.Off {
 		return
 	}
-	kind := cmp.Or(spec.Kind(b.Kind), spec.HAProxy)
+	kind := cmp.Or(spec.BalancerKind(b.Kind), spec.HAProxy)
 	if b.Kind == "" && b.On == string(spec.OnControlPlanes) { // the setup described in kubeadm's ha-considerations.md
 		kind = spec.Keepalived
 	}
@@ -102,29 +102,29 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.Cluster) {
 	lb.TTL, lb.Hairpin = ptr.Deref(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
 	lb.FailTimeout = c.wholeSeconds(b.FailTimeout, "failTimeout", 0)
 	s.LoadBalancer = lb
-	if kind.Cloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
-		c.Problems.At(cmp.Or(c.Place(&b.Hairpin), c.Place(b)), "the only control plane node would never reach its own "+
+	if kind.IsCloud() && lb.Hairpin == spec.HairpinFails && s.ControlPlanes == 1 {
+		c.Problems.At(cmp.Or(c.NodeOf(&b.Hairpin), c.NodeOf(b)), "the only control plane node would never reach its own "+
 			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")
 	}
 	c.checkVRRP(b, s)
 	switch kind {
 	case spec.Keepalived:
-		c.checkScript(b, lb)
+		c.checkKeepalivedScript(b, lb)
 	case spec.KubeVIP:
 		c.checkKubeVIP(b, s)
 	}
-	if apart := c.Place(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.Stretched() {
+	if apart := c.NodeOf(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.VirtualIPSpansZones() {
 		c.warn(&b.Kind, 0, "kind: the shared address moves by ARP, so all zones must be in one subnet; ksim assumes that")
 	}
 }
 
 // checkVRRP validates keepalived's VRRP settings and stores them in the cluster spec. It rejects them if the cluster
 // has no virtual IP.
-func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
+func (c *checker) checkVRRP(b *LoadBalancer, s *spec.ClusterSpec) {
 	lb := s.LoadBalancer
-	if lb.On == spec.OnMachines && !s.Shared() {
+	if lb.Placement == spec.OnMachines && !s.HasVirtualIP() {
 		for _, key := range []string{"nopreempt", "advertInt", "priority"} {
-			if value := c.Place(b).Meant().Get(key); value != nil {
+			if value := c.NodeOf(b).Resolved().Get(key); value != nil {
 				c.Problems.At(value, "%s: this is only for two load balancers that share an address:  count: 2", key)
 			}
 		}
@@ -132,25 +132,25 @@ func (c *checker) checkVRRP(b *LoadBalancer, s *spec.Cluster) {
 	}
 	lb.AdvertInt = c.wholeSeconds(b.AdvertInt, "advertInt", 0)
 	if lb.AdvertInt > 255*time.Second { // the interval field of a VRRPv2 advertisement is one byte
-		c.wrong(b.AdvertInt, "advertInt: %s, want 1s to 255s", Duration(lb.AdvertInt))
+		c.errorf(b.AdvertInt, "advertInt: %s, want 1s to 255s", FormatDuration(lb.AdvertInt))
 	}
 	// The backup machines need a lower priority, and 255 is reserved for the address owner (RFC 3768).
 	lb.Priority = ptr.Deref(b.Priority, 0)
 	if b.Priority != nil && (lb.Priority < 2 || lb.Priority > 254) {
-		c.wrong(b.Priority, "priority: %d, want 2 to 254", lb.Priority)
+		c.errorf(b.Priority, "priority: %d, want 2 to 254", lb.Priority)
 	}
 }
 
 // checkKeepalivedScript validates the settings of keepalived's check script and stores them in lb. The defaults come
 // from kubeadm's ha-considerations.md.
-func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
+func (c *checker) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer) {
 	in := cmp.Or(b.Script, &CheckScript{})
 	lb.Script = spec.Script{Interval: c.wholeSeconds(in.Interval, "interval", 3*time.Second), Fall: ptr.Deref(in.Fall, 10),
 		Rise: ptr.Deref(in.Rise, 2), Weight: ptr.Deref(in.Weight, -2)}
-	c.checkStreaks(in.Fall, in.Rise)
+	c.checkFallAndRise(in.Fall, in.Rise)
 	switch weight := lb.Script.Weight; {
 	case weight < -253 || weight > 253:
-		c.wrong(in.Weight, "weight: %d, want -253 to 253", weight)
+		c.errorf(in.Weight, "weight: %d, want -253 to 253", weight)
 	case weight != 0 && lb.NoPreempt:
 		c.warn(b.Nopreempt, 0, "nopreempt: a machine whose check script fails keeps the address, because the script only "+
 			"lowers its priority; with  script: {weight: 0}  it gives the address up")
@@ -159,8 +159,8 @@ func (c *checker) checkScript(b *LoadBalancer, lb *spec.LoadBalancer) {
 
 // checkKubeVIP validates kube-vip's settings and stores them in the cluster spec. It rejects clusters that cannot run
 // kube-vip.
-func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
-	in, e := cmp.Or(b.Lease, &Lease{}), kubevip.Defaults().Election
+func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
+	in, e := cmp.Or(b.Lease, &KubeVIPLease{}), kubevip.Defaults().Election
 	e.LeaseDuration = c.wholeSeconds(in.Duration, "duration", e.LeaseDuration)
 	e.RenewDeadline = c.wholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
 	e.RetryPeriod = c.wholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)
@@ -168,17 +168,17 @@ func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
 		RetryPeriod: e.RetryPeriod}
 	s.LoadBalancer.Balance = b.Balance
 	if e.CheckTimes() != nil {
-		c.wrong(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
+		c.errorf(in, "lease: duration %s, renewDeadline %s, retryPeriod %s; each must be longer than the next, and "+
 			"renewDeadline longer than 1.2 times retryPeriod", e.LeaseDuration, e.RenewDeadline, e.RetryPeriod)
 	}
 	release, err := api.ParseRelease(s.Kubernetes)
 	switch {
 	case b.On == string(spec.OnMachines):
-		c.wrong(&b.On, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
+		c.errorf(&b.On, "on: kube-vip runs on the control plane nodes; two machines of their own need  kind: keepalived")
 	case s.Install != spec.Kubeadm:
-		c.wrong(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
+		c.errorf(&b.Kind, "kind: kube-vip is a static pod, so it needs  install: kubeadm;  kind: keepalived  needs no kubelet")
 	case err == nil && !release.LeaseLocks:
-		c.wrong(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
+		c.errorf(&b.Kind, "kind: kube-vip elects its leader with a Lease, so it needs Kubernetes v1.14 or later")
 	}
 }
 
@@ -186,31 +186,31 @@ func (c *checker) checkKubeVIP(b *LoadBalancer, s *spec.Cluster) {
 // the setting is unset or invalid, and reports an error in the latter case.
 func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time.Duration) time.Duration {
 	if given != nil && (*given <= 0 || *given%time.Second != 0) {
-		c.wrong(given, "%s: %s, want whole seconds, 1s or more", what, Duration(*given))
+		c.errorf(given, "%s: %s, want whole seconds, 1s or more", what, FormatDuration(*given))
 		return otherwise
 	}
 	return ptr.Deref(given, otherwise)
 }
 
 // checkFallAndRise rejects health check thresholds (fall and rise) below 1.
-func (c *checker) checkStreaks(fall, rise *int) {
+func (c *checker) checkFallAndRise(fall, rise *int) {
 	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted before they are reported
 		if count != nil && *count < 1 {
-			c.wrong(count, "%s: %d, want 1 or more", what, *count)
+			c.errorf(count, "%s: %d, want 1 or more", what, *count)
 		}
 	}
 }
 
 // checkBalancerSettings rejects settings that do not apply to the given kind of load balancer.
-func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed []string) {
-	node := c.Place(b)
+func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.BalancerKind, allowed []string) {
+	node := c.NodeOf(b)
 	if node == nil {
 		return
 	}
-	for _, p := range node.Meant().Pairs {
+	for _, p := range node.Resolved().Pairs {
 		if key := p.Key.Text; key != "kind" && !slices.Contains(allowed, key) {
 			c.Problems.At(p.Key, "%s: this setting does not apply to this load balancer (%s); allowed: %s", key, kind,
-				listed(allowed))
+				joinOrNone(allowed))
 		}
 	}
 }
@@ -218,20 +218,20 @@ func (c *checker) checkBalancerSettings(b *LoadBalancer, kind spec.Kind, allowed
 // checkBalancerValues rejects values that are invalid for every kind of load balancer.
 func (c *checker) checkBalancerValues(b *LoadBalancer) {
 	if count := ptr.Deref(b.Count, 1); count < 1 || count > maxBalancers {
-		c.wrong(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
+		c.errorf(b.Count, "count: %d, want 1 or %d", count, maxBalancers)
 	}
 	for i := range b.Zones {
 		if problems := validation.IsValidLabelValue(b.Zones[i]); b.Zones[i] == "" || problems != nil {
-			c.wrong(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
+			c.errorf(&b.Zones[i], "zones: %q is not a name of letters, digits and dashes", b.Zones[i])
 		}
 	}
-	c.checkStreaks(b.Fall, b.Rise)
+	c.checkFallAndRise(b.Fall, b.Rise)
 	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: problems are sorted before they are reported
 		if length != nil && *length == 0 {
-			c.wrong(length, "%s: 0, want more than 0", what)
+			c.errorf(length, "%s: 0, want more than 0", what)
 		}
 	}
-	if b.Inter != nil && *b.Inter > 0 && *b.Inter < leastInter {
-		c.wrong(b.Inter, "inter: %s, want %s or more", Duration(*b.Inter), Duration(leastInter))
+	if b.Inter != nil && *b.Inter > 0 && *b.Inter < minHealthCheckInterval {
+		c.errorf(b.Inter, "inter: %s, want %s or more", FormatDuration(*b.Inter), FormatDuration(minHealthCheckInterval))
 	}
 }

@@ -9,16 +9,16 @@ func (c *checker) checkClients() {
 	}
 	text := c.Clients
 	if !strings.Contains(text, "{") {
-		data, ok := c.beside(c.Place(&c.Clients), text)
+		data, ok := c.readTextFile(c.NodeOf(&c.Clients), text)
 		if text = string(data); !ok {
 			return
 		}
 	}
 	var err error
 	if c.Messages, err = readRecording(text, c.Spec); err != nil {
-		c.wrong(&c.Clients, "clients: %v", err)
+		c.errorf(&c.Clients, "clients: %v", err)
 	} else if n := len(c.Messages); n > 0 && c.end > 0 && c.Messages[n-1].At > c.end {
-		c.wrong(&c.Clients, "clients: the last line, at %s, is after the end (%s)", Duration(c.Messages[n-1].At),
-			Duration(c.end))
+		c.errorf(&c.Clients, "clients: the last line, at %s, is after the end (%s)", FormatDuration(c.Messages[n-1].At),
+			FormatDuration(c.end))
 	}
 }

@@ -21,14 +21,14 @@ import (
 
 // Cluster limits and defaults. Unless noted otherwise, they are ksim's own, not taken from upstream.
 const (
-	maxWorkers       = 5000 // the documented maximum number of nodes in a Kubernetes cluster
-	maxMembers       = 9
-	defaultWorkers   = 2
-	defaultHA        = 3 // default number of control plane nodes and etcd machines in HA topologies
-	defaultLatency   = 500 * time.Microsecond
-	defaultJitter    = 200 * time.Microsecond
-	defaultZoneDelay = time.Millisecond
-	defaultFsync     = time.Millisecond
+	maxWorkers        = 5000 // the documented maximum number of nodes in a Kubernetes cluster
+	maxMembers        = 9
+	defaultWorkers    = 2
+	defaultHAReplicas = 3 // default number of control plane nodes and etcd machines in HA topologies
+	defaultLatency    = 500 * time.Microsecond
+	defaultJitter     = 200 * time.Microsecond
+	defaultZoneDelay  = time.Millisecond
+	defaultFsync      = time.Millisecond
 )
 
 // Components returns the names of the Kubernetes components whose flags a scenario can set.
@@ -48,15 +48,15 @@ func (s *Scenario) release() *api.Release {
 }
 
 // RunsRelease reports whether the cluster runs the given Kubernetes release, in any accepted notation.
-func (s *Scenario) IsIn(kubernetes string) bool {
+func (s *Scenario) RunsRelease(kubernetes string) bool {
 	release, err := api.ParseRelease(kubernetes)
 	return err == nil && release.Version() == s.Release()
 }
 
 // WithDefaultRelease returns the scenario reparsed with a different default Kubernetes release. It returns s unchanged
 // if the file, a parameter or a cluster dump specifies the release.
-func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
-	if s.Cluster.Kubernetes != "" || s.Dump != nil || s.IsIn(kubernetes) {
+func (s *Scenario) WithDefaultRelease(kubernetes string) (*Scenario, error) {
+	if s.Cluster.Kubernetes != "" || s.Dump != nil || s.RunsRelease(kubernetes) {
 		return s, nil
 	}
 	if _, err := api.ParseRelease(kubernetes); err != nil {
@@ -64,7 +64,7 @@ func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
 	}
 	from := s.origin
 	from.Release = kubernetes
-	other, err := parse(from, s.set, s.seed)
+	other, err := parse(from, s.overrides, s.varySeed)
 	if err == nil {
 		other.Seed = s.Seed // keep the seed, which the command line may have overridden
 	}
@@ -74,13 +74,13 @@ func (s *Scenario) WithDefault(kubernetes string) (*Scenario, error) {
 // checkCluster validates the cluster section and builds Scenario.Spec from it.
 func (c *checker) checkCluster() {
 	in := &c.Cluster
-	s := &spec.Cluster{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
+	s := &spec.ClusterSpec{Kubernetes: fmt.Sprintf("v1.%d", api.DefaultMinor), Install: spec.Kubeadm, Zones: in.Zones,
 		Flags: map[string][]spec.Flag(in.Flags)}
 	c.Spec, s.Age = s, in.Age
 	if named := cmp.Or(string(in.Kubernetes), c.origin.Release); named != "" {
 		release, err := api.ParseRelease(named)
 		if err != nil {
-			c.wrong(&in.Kubernetes, "kubernetes: %v", err)
+			c.errorf(&in.Kubernetes, "kubernetes: %v", err)
 		} else {
 			s.Kubernetes = release.Name()
 			if release.Minor > api.ConfirmedMinor && in.Kubernetes != "" {
@@ -89,12 +89,12 @@ func (c *checker) checkCluster() {
 			}
 		}
 	}
-	if in.Age >= pki.Term {
-		c.wrong(&in.Age, "certificateAge: the cluster would not start, because certificates expire after 8760h")
+	if in.Age >= pki.DefaultValidity {
+		c.errorf(&in.Age, "certificateAge: the cluster would not start, because certificates expire after 8760h")
 	}
 	s.StartLimit = ptr.Deref(in.StartLimit, 0)
 	if in.StartLimit != nil && s.StartLimit < 1 {
-		c.wrong(in.StartLimit, "startLimitBurst: %d, want 1 or more", s.StartLimit)
+		c.errorf(in.StartLimit, "startLimitBurst: %d, want 1 or more", s.StartLimit)
 	}
 	if in.Install == string(spec.Systemd) {
 		s.Install = spec.Systemd
@@ -107,25 +107,25 @@ func (c *checker) checkCluster() {
 		c.checkLoadBalancer(in, s)
 		c.checkWorkers(in, s)
 	}
-	c.checkSpeed(in, s)
+	c.checkPerformance(in, s)
 	c.checkFlags(in, s)
 	c.checkAddons(in, s)
 }
 
 // checkAddons rejects settings that are incompatible with kubeadm's add-ons.
-func (c *checker) checkAddons(in *Cluster, s *spec.Cluster) {
+func (c *checker) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 	s.Addons = in.Addons
 	switch {
 	case !in.Addons:
 	case s.Install != spec.Kubeadm:
-		c.wrong(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
+		c.errorf(&in.Addons, "addons: kubeadm installs them, so they need  install: kubeadm")
 	case len(in.Flags["kube-proxy"]) > 0:
-		c.wrong(&in.Addons, "addons: kube-proxy is a DaemonSet then and takes no flags; a step can change the ConfigMap "+
+		c.errorf(&in.Addons, "addons: kube-proxy is a DaemonSet then and takes no flags; a step can change the ConfigMap "+
 			"kube-proxy in kube-system")
 	}
 }
 
-func (c *checker) checkTopology(in *Cluster, s *spec.Cluster) {
+func (c *checker) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 	s.Topology = spec.Topology(in.Topology)
 	if !slices.Contains([]spec.Topology{spec.Single, spec.Stacked, spec.External}, s.Topology) {
 		switch {
@@ -138,23 +138,23 @@ func (c *checker) checkTopology(in *Cluster, s *spec.Cluster) {
 		}
 	}
 	single := s.Topology == spec.Single
-	s.ControlPlanes = c.countMachines(&in.ControlPlanes, "controlPlanes", map[bool]int{true: 1, false: defaultHA}[single])
+	s.ControlPlanes = c.countMachines(&in.ControlPlanes, "controlPlanes", map[bool]int{true: 1, false: defaultHAReplicas}[single])
 	if single && s.ControlPlanes != 1 {
-		c.wrong(&in.ControlPlanes, "controlPlanes: %d, topology single has 1; stacked and external have several",
+		c.errorf(&in.ControlPlanes, "controlPlanes: %d, topology single has 1; stacked and external have several",
 			s.ControlPlanes)
 		s.ControlPlanes = 1
 	}
 	if s.Topology == spec.External {
-		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHA)
+		s.Etcd = c.countMachines(&in.Etcd, "etcd", defaultHAReplicas)
 	} else if in.Etcd.Given {
-		c.wrong(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has others", s.Topology)
+		c.errorf(&in.Etcd, "etcd: topology %s runs etcd on its control plane nodes; only external has others", s.Topology)
 	}
-	s.Placed = map[spec.Role][]spec.Place{}
+	s.Placements = map[spec.Role][]spec.MachinePlacement{}
 	for _, m := range in.ControlPlanes.List {
-		s.Placed[spec.RoleControlPlane] = append(s.Placed[spec.RoleControlPlane], spec.Place(m))
+		s.Placements[spec.RoleControlPlane] = append(s.Placements[spec.RoleControlPlane], spec.MachinePlacement(m))
 	}
 	for _, m := range in.Etcd.List {
-		s.Placed[spec.RoleEtcd] = append(s.Placed[spec.RoleEtcd], spec.Place(m))
+		s.Placements[spec.RoleEtcd] = append(s.Placements[spec.RoleEtcd], spec.MachinePlacement(m))
 	}
 }
 
@@ -164,20 +164,20 @@ func (c *checker) countMachines(m *Machines, what string, otherwise int) int {
 		return otherwise
 	}
 	if m.Count < 1 || m.Count > maxMembers {
-		c.wrong(m, "%s: %d, want 1 to %d", what, m.Count, maxMembers)
+		c.errorf(m, "%s: %d, want 1 to %d", what, m.Count, maxMembers)
 		return otherwise
 	}
 	return m.Count
 }
 
 // checkMachineEntry validates the name and zone of one entry in a list of machines.
-func (c *checker) checkPlace(seen map[string]bool, name, zone *string) {
-	c.unique(seen, name, "machine")
+func (c *checker) checkMachineEntry(seen map[string]bool, name, zone *string) {
+	c.checkUnique(seen, name, "machine")
 	if problems := validation.IsDNS1123Label(*name); *name != "" && problems != nil {
-		c.wrong(name, "name: %q is not a valid name for a machine: %s", *name, problems[0])
+		c.errorf(name, "name: %q is not a valid name for a machine: %s", *name, problems[0])
 	}
 	if *zone != "" && validation.IsValidLabelValue(*zone) != nil {
-		c.wrong(zone, "zone: %q is not a name of letters, digits and dashes", *zone)
+		c.errorf(zone, "zone: %q is not a name of letters, digits and dashes", *zone)
 	}
 }
 
@@ -186,13 +186,13 @@ func (c *checker) checkZones(in *Cluster) {
 	for i := range in.Zones {
 		zone := &in.Zones[i]
 		if problems := validation.IsValidLabelValue(*zone); *zone == "" || problems != nil {
-			c.wrong(zone, "zones: %q is not a name of letters, digits and dashes", *zone)
+			c.errorf(zone, "zones: %q is not a name of letters, digits and dashes", *zone)
 		}
-		c.unique(seen, zone, "zone")
+		c.checkUnique(seen, zone, "zone")
 	}
 }
 
-func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
+func (c *checker) checkWorkers(in *Cluster, s *spec.ClusterSpec) {
 	count := in.Workers.Count
 	if !in.Workers.Given {
 		count = defaultWorkers
@@ -201,7 +201,7 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i)})
 	}
 	if len(in.Workers.List) > maxWorkers {
-		c.wrong(&in.Workers, "workers: %d, want 0 to %d", len(in.Workers.List), maxWorkers)
+		c.errorf(&in.Workers, "workers: %d, want 0 to %d", len(in.Workers.List), maxWorkers)
 		return
 	}
 	seen := map[string]bool{spec.Admin: true}
@@ -211,9 +211,9 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 	if s.Server() != s.FirstControlPlane() {
 		seen[s.Server()] = true
 	}
-	for _, list := range [][]Place{in.ControlPlanes.List, in.Etcd.List} {
+	for _, list := range [][]MachineEntry{in.ControlPlanes.List, in.Etcd.List} {
 		for i := range list {
-			c.checkPlace(seen, &list[i].Name, &list[i].Zone)
+			c.checkMachineEntry(seen, &list[i].Name, &list[i].Zone)
 		}
 	}
 	for _, m := range s.Machines() {
@@ -221,9 +221,9 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 	}
 	for i := range in.Workers.List {
 		w := &in.Workers.List[i]
-		c.checkPlace(seen, &w.Name, &w.Zone)
+		c.checkMachineEntry(seen, &w.Name, &w.Zone)
 		if w.Pods != nil && *w.Pods < 0 {
-			c.wrong(w.Pods, "pods: %d, want 0 or more", *w.Pods)
+			c.errorf(w.Pods, "pods: %d, want 0 or more", *w.Pods)
 		}
 		worker := spec.Worker{Name: w.Name, Zone: w.Zone, CPU: string(w.CPU), Memory: string(w.Memory), Pods: ptr.Deref(w.Pods, 0)}
 		if len(w.Labels) > 0 {
@@ -232,7 +232,7 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 				worker.Labels[key] = string(value)
 			}
 			for _, e := range metav1validation.ValidateLabels(worker.Labels, field.NewPath("labels")) {
-				c.wrong(&w.Labels, "labels: %s", e.Detail)
+				c.errorf(&w.Labels, "labels: %s", e.Detail)
 			}
 		}
 		for _, t := range w.Taints {
@@ -243,8 +243,8 @@ func (c *checker) checkWorkers(in *Cluster, s *spec.Cluster) {
 }
 
 // checkFlags validates every component flag against the cluster's Kubernetes release.
-func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
-	node := c.Place(&in.Flags)
+func (c *checker) checkFlags(in *Cluster, s *spec.ClusterSpec) {
+	node := c.NodeOf(&in.Flags)
 	release, err := api.ParseRelease(s.Kubernetes)
 	if node == nil || node.Kind != source.Map || err != nil {
 		return
@@ -252,12 +252,12 @@ func (c *checker) checkFlags(in *Cluster, s *spec.Cluster) {
 	for _, component := range node.Pairs {
 		if !slices.Contains(Components(), component.Key.Text) {
 			c.Problems.At(component.Key, "flags: no component %q%s; allowed: %s", component.Key.Text,
-				source.Suggest(component.Key.Text, Components()), listed(Components()))
+				source.Suggest(component.Key.Text, Components()), joinOrNone(Components()))
 			continue
 		}
 		pairs := component.Value.Pairs
 		issues := checkComponentFlags(component.Key.Text, release, in.Flags[component.Key.Text])
-		if !c.origin.Builtin || len(c.set) > 0 { // the built-in scenario "the-dead-flag" sets an ignored flag on purpose
+		if !c.origin.Builtin || len(c.overrides) > 0 { // the built-in scenario "the-dead-flag" sets an ignored flag on purpose
 			issues = append(issues, ignoredEvictionFlags(component.Key.Text, release, in.Flags)...)
 		}
 		for _, issue := range issues {

@@ -22,19 +22,19 @@ func (c *checker) checkExpectations() {
 	seen := map[string]bool{}
 	for i := range c.Expect {
 		e := &c.Expect[i]
-		c.checkExpectation(e, seen, c.Place(e))
+		c.checkExpectation(e, seen, c.NodeOf(e))
 		c.checkTimes(e)
 	}
 	seen = map[string]bool{}
 	for _, list := range [][]Grade{c.Grade, c.Harm} {
 		for i := range list {
 			g := &list[i]
-			c.checkExpectation(&g.Expectation, seen, c.Place(g))
+			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g))
 			switch {
-			case g.Points == nil && !g.Fatal && c.Place(g).Kind == source.Map:
-				c.wrong(g, "points is missing; only an entry with fatal: true needs none")
+			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.Map:
+				c.errorf(g, "points is missing; only an entry with fatal: true needs none")
 			case g.Points != nil && *g.Points < 0:
-				c.wrong(g.Points, "points: %d, want 0 or more", *g.Points)
+				c.errorf(g.Points, "points: %d, want 0 or more", *g.Points)
 			}
 		}
 	}
@@ -57,18 +57,18 @@ func (c *checker) checkExpectation(e *Expectation, seen map[string]bool, at *sou
 	if at == nil || at.Kind != source.Map {
 		return
 	}
-	c.unique(seen, &e.Name, "expectation")
+	c.checkUnique(seen, &e.Name, "expectation")
 	given := ""
 	for _, v := range e.Verbs() {
-		if c.Place(v.Condition) == nil {
+		if c.NodeOf(v.Condition) == nil {
 			continue
 		}
 		if given != "" {
-			c.wrong(v.Condition, "%s and %s: an expectation has one verb", given, v.Name)
+			c.errorf(v.Condition, "%s and %s: an expectation has one verb", given, v.Name)
 		}
 		given = v.Name
-		if cond := c.checkCondition(v.Condition); cond != nil && cond.Always {
-			if cond.Constant == (v.Name != "never") {
+		if cond := c.checkCondition(v.Condition); cond != nil && cond.IsConstant {
+			if cond.ConstantValue == (v.Name != "never") {
 				c.warn(v.Condition, 0, "%s: this can never fail, because it does not depend on the cluster", v.Name)
 			} else {
 				c.warn(v.Condition, 0, "%s: this can never hold, because it does not depend on the cluster", v.Name)
@@ -80,17 +80,17 @@ func (c *checker) checkExpectation(e *Expectation, seen map[string]bool, at *sou
 		c.Problems.At(at, "no verb; allowed: eventually, always, never, finally, or at with that")
 	case "that":
 		if e.At == nil {
-			c.wrong(&e.That, "that: needs at, the time when it must hold")
+			c.errorf(&e.That, "that: needs at, the time when it must hold")
 		}
 	}
 	if e.At != nil && given != "that" && given != "" {
-		c.wrong(e.At, "at: works only with that; %s takes between: [from, to]", given)
+		c.errorf(e.At, "at: works only with that; %s takes between: [from, to]", given)
 	}
 	if e.Between != nil && (given == "finally" || given == "that") {
-		c.wrong(e.Between, "between: works only with eventually, always and never; %s has its own time", given)
+		c.errorf(e.Between, "between: works only with eventually, always and never; %s has its own time", given)
 	}
 	if e.Again && given != "eventually" {
-		c.wrong(&e.Again, "again: works only with eventually")
+		c.errorf(&e.Again, "again: works only with eventually")
 	}
 }
 
@@ -99,15 +99,15 @@ func (c *checker) checkTimes(e *Expectation) {
 	if c.end == 0 {
 		return
 	}
-	end := Duration(c.end)
+	end := FormatDuration(c.end)
 	if c.Duration == nil {
-		end += ": " + Duration(AfterLastStep) + " after the last step; duration: says otherwise"
+		end += ": " + FormatDuration(DefaultTimeAfterLastStep) + " after the last step; duration: says otherwise"
 	}
 	if e.At != nil && *e.At > c.end {
-		c.wrong(e.At, "at: %s is after the end (%s)", Duration(*e.At), end)
+		c.errorf(e.At, "at: %s is after the end (%s)", FormatDuration(*e.At), end)
 	}
 	if e.Between != nil && e.Between.To > c.end {
-		c.wrong(e.Between, "between: %s is after the end (%s)", Duration(e.Between.To), end)
+		c.errorf(e.Between, "between: %s is after the end (%s)", FormatDuration(e.Between.To), end)
 	}
 }
 
@@ -121,10 +121,10 @@ func namesOf[T any](list []T, name func(*T) string) []string {
 }
 
 // checkReference reports an error if a non-empty reference is not one of the given names.
-func (c *checker) named(reference *string, key, what string, names []string) {
+func (c *checker) checkReference(reference *string, key, what string, names []string) {
 	if *reference != "" && !slices.Contains(names, *reference) {
-		c.wrong(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.Suggest(*reference, names),
-			listed(names))
+		c.errorf(reference, "%s: no %s %q%s; there are: %s", key, what, *reference, source.Suggest(*reference, names),
+			joinOrNone(names))
 	}
 }
 
@@ -139,23 +139,23 @@ func (c *checker) checkQuestions() {
 	}
 	for i := range c.Questions {
 		q := &c.Questions[i]
-		if c.Place(q).Kind != source.Map {
+		if c.NodeOf(q).Kind != source.Map {
 			continue
 		}
-		c.named(&q.Before, "before", "step", steps)
-		c.named(&q.Shown, "shown", "expectation", expected)
-		c.named(&q.Measured, "measured", "eventually", measurable)
+		c.checkReference(&q.Before, "before", "step", steps)
+		c.checkReference(&q.Shown, "shown", "expectation", expected)
+		c.checkReference(&q.Measured, "measured", "eventually", measurable)
 		switch {
-		case c.Place(&q.Measured) != nil:
+		case c.NodeOf(&q.Measured) != nil:
 			c.checkMeasured(q)
-		case c.Place(&q.Choices) == nil:
-			c.wrong(q, "choices is missing: the answers to choose from; or measured: the expectation whose time is asked for")
+		case c.NodeOf(&q.Choices) == nil:
+			c.errorf(q, "choices is missing: the answers to choose from; or measured: the expectation whose time is asked for")
 		case len(q.Choices) < 2:
-			c.wrong(&q.Choices, "choices: %d, want 2 or more", len(q.Choices))
+			c.errorf(&q.Choices, "choices: %d, want 2 or more", len(q.Choices))
 		case q.Answer == nil:
-			c.wrong(q, "answer is missing: the right choice, from 1")
+			c.errorf(q, "answer is missing: the right choice, from 1")
 		case *q.Answer < 1 || *q.Answer > len(q.Choices):
-			c.wrong(q.Answer, "answer: %d, want the number of a choice, 1 to %d", *q.Answer, len(q.Choices))
+			c.errorf(q.Answer, "answer: %d, want the number of a choice, 1 to %d", *q.Answer, len(q.Choices))
 		}
 		for n := range q.Choices {
 			if _, err := strconv.Atoi(string(q.Choices[n])); err == nil && string(q.Choices[n]) != strconv.Itoa(n+1) {
@@ -164,35 +164,35 @@ func (c *checker) checkQuestions() {
 			}
 		}
 		if q.Within != nil && q.Measured == "" {
-			c.wrong(q.Within, "within: works only with measured")
+			c.errorf(q.Within, "within: works only with measured")
 		}
-		c.checkClaims(q)
+		c.checkChoiceEvidence(q)
 		c.checkChoiceTimes(q, measurable)
 	}
 }
 
 // checkChoiceEvidence validates a question's "holds" conditions and "prints" patterns, which must have one entry per
 // choice.
-func (c *checker) checkClaims(q *Question) {
+func (c *checker) checkChoiceEvidence(q *Question) {
 	for i := range q.Holds {
 		c.checkCondition(&q.Holds[i].Condition)
 	}
 	for i := range q.Prints {
 		if _, err := regexp.Compile(string(q.Prints[i])); err != nil {
-			c.wrong(&q.Prints[i], "prints: %v", err)
+			c.errorf(&q.Prints[i], "prints: %v", err)
 		}
 	}
 	switch {
 	case len(q.Prints) > 0 && len(q.Prints) != len(q.Choices):
-		c.wrong(&q.Prints, "prints: %d, want a regular expression for each of the %d choices", len(q.Prints),
+		c.errorf(&q.Prints, "prints: %d, want a regular expression for each of the %d choices", len(q.Prints),
 			len(q.Choices))
 	case len(q.Holds) == 0:
 	case len(q.Holds) != len(q.Choices):
-		c.wrong(&q.Holds, "holds: %d, want a condition for each of the %d choices, or ~", len(q.Holds), len(q.Choices))
+		c.errorf(&q.Holds, "holds: %d, want a condition for each of the %d choices, or ~", len(q.Holds), len(q.Choices))
 	case q.At == nil:
-		c.wrong(&q.Holds, "at is missing: the moment at which the right choice holds, since the step begins")
+		c.errorf(&q.Holds, "at is missing: the moment at which the right choice holds, since the step begins")
 	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Holds) && q.Holds[*q.Answer-1].Condition == "":
-		c.wrong(&q.Holds, "holds: the right choice has none; want what is true then")
+		c.errorf(&q.Holds, "holds: the right choice has none; want what is true then")
 	}
 }
 
@@ -202,23 +202,23 @@ func (c *checker) checkChoiceTimes(q *Question, measurable []string) {
 	switch {
 	case len(q.Times) == 0:
 	case len(q.Times) != len(q.Choices):
-		c.wrong(&q.Times, "times: %d, want a time for each of the %d choices, or ~", len(q.Times), len(q.Choices))
+		c.errorf(&q.Times, "times: %d, want a time for each of the %d choices, or ~", len(q.Times), len(q.Choices))
 	case !slices.Contains(measurable, q.Shown):
-		c.wrong(&q.Times, "times: works only if shown names an expectation with eventually")
+		c.errorf(&q.Times, "times: works only if shown names an expectation with eventually")
 	case q.Answer != nil && *q.Answer >= 1 && *q.Answer <= len(q.Times) && q.Times[*q.Answer-1] == nil:
-		c.wrong(&q.Times, "times: the right choice has none; want the time that it names")
+		c.errorf(&q.Times, "times: the right choice has none; want the time that it names")
 	}
 }
 
 // checkMeasured validates a question whose answer is a duration measured during the run.
 func (c *checker) checkMeasured(q *Question) {
-	if c.Place(&q.Choices) != nil || q.Answer != nil {
-		c.wrong(&q.Measured, "measured: the answer is a time from the run, so leave out choices and answer")
+	if c.NodeOf(&q.Choices) != nil || q.Answer != nil {
+		c.errorf(&q.Measured, "measured: the answer is a time from the run, so leave out choices and answer")
 	}
 	if q.Within == nil {
-		c.wrong(&q.Measured, "within is missing: the tolerance of the answer")
+		c.errorf(&q.Measured, "within is missing: the tolerance of the answer")
 	} else if *q.Within == 0 {
-		c.wrong(q.Within, "within: 0, want more than 0")
+		c.errorf(q.Within, "within: 0, want more than 0")
 	}
 }
 
@@ -226,14 +226,14 @@ func (c *checker) checkMeasured(q *Question) {
 func (c *checker) checkDrill() {
 	c.end = 0 // steps that run after the learner types "done" are not limited by the scenario's duration
 	if c.TimeLimit != nil && *c.TimeLimit == 0 {
-		c.wrong(c.TimeLimit, "timeLimit: 0, want more than 0")
+		c.errorf(c.TimeLimit, "timeLimit: 0, want more than 0")
 	}
-	c.checkLength("timeLimit", c.TimeLimit)
+	c.checkMaxDuration("timeLimit", c.TimeLimit)
 	for i := range c.Harm {
-		limit := ptr.Deref(c.TimeLimit, DrillLimit)
+		limit := ptr.Deref(c.TimeLimit, DefaultDrillTimeLimit)
 		if e := &c.Harm[i]; e.At != nil && *e.At > limit || e.Between != nil && e.Between.From > limit {
-			c.wrong(e, "%s is judged after the time limit of the drill (%s), and harm is judged only until then", e.Name,
-				Duration(limit))
+			c.errorf(e, "%s is judged after the time limit of the drill (%s), and harm is judged only until then", e.Name,
+				FormatDuration(limit))
 		}
 	}
 	for i := range c.Hints {
@@ -242,7 +242,7 @@ func (c *checker) checkDrill() {
 	seen, last := map[string]bool{}, time.Duration(0)
 	for i := range c.Then {
 		s := &c.Then[i]
-		c.unique(seen, &s.Name, "step")
+		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
 	entries := append(namesOf(c.Grade, func(g *Grade) string { return g.Name }),
@@ -251,41 +251,41 @@ func (c *checker) checkDrill() {
 		seen := map[string]bool{}
 		for i := range list {
 			s := &list[i]
-			c.unique(seen, &s.Name, "session")
-			c.named(&s.Fails, "fails", "entry of grade or harm", entries)
-			for _, issue := range shell.Check(s.Run, c.Spec, c.typed...) {
-				c.Problems.Within(c.Place(&s.Run), issue.Offset, "%s", issue.Message)
+			c.checkUnique(seen, &s.Name, "session")
+			c.checkReference(&s.Fails, "fails", "entry of grade or harm", entries)
+			for _, issue := range shell.Check(s.Run, c.Spec, c.stepScripts...) {
+				c.Problems.AtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 			}
 		}
 	}
 	for i := range c.Solutions {
 		if s := &c.Solutions[i]; s.Fails != "" {
-			c.wrong(&s.Fails, "fails: a solution must pass; sessions that must not pass belong in wrong")
+			c.errorf(&s.Fails, "fails: a solution must pass; sessions that must not pass belong in wrong")
 		}
 	}
 	for i := range c.Wrong {
-		if s := &c.Wrong[i]; c.Place(s).Kind == source.Map && s.Fails == "" {
-			c.wrong(s, "fails is missing: the entry of grade or harm that does not hold then")
+		if s := &c.Wrong[i]; c.NodeOf(s).Kind == source.Map && s.Fails == "" {
+			c.errorf(s, "fails is missing: the entry of grade or harm that does not hold then")
 		}
 	}
 }
 
 // SpoofableGradeWarnings returns a warning for each grading condition that relies only on API object fields, which a
 // learner could write directly, rather than on the cluster's real behavior.
-func (s *Scenario) Believed() []source.Problem {
+func (s *Scenario) SpoofableGradeWarnings() []source.Problem {
 	var all []source.Problem
 	language := condition.New(s.ConditionNames())
 	for section, list := range [...][]Grade{s.Grade, s.Harm} {
 		for i := range list {
 			for _, v := range list[i].Verbs() {
 				cond, issues := language.Compile(string(*v.Condition))
-				if *v.Condition == "" || issues != nil || len(cond.Believes) == 0 {
+				if *v.Condition == "" || issues != nil || len(cond.UnverifiedFields) == 0 {
 					continue
 				}
 				path := fmt.Sprintf("%s[%d].%s", [...]string{"grade", "harm"}[section], i, v.Name)
-				all = append(all, s.Problem(path, "%q rests on %s, which says only what somebody has written into the API; write "+
+				all = append(all, s.ProblemAt(path, "%q rests on %s, which says only what somebody has written into the API; write "+
 					`what users get: traffic["NAME"].up, podsOf("NAME").ready().size(), nodes["NAME"].ready, holder("NAME")`,
-					list[i].Name, strings.Join(cond.Believes, " and ")))
+					list[i].Name, strings.Join(cond.UnverifiedFields, " and ")))
 			}
 		}
 	}

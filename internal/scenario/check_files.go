@@ -12,7 +12,7 @@ import (
 )
 
 func (c *checker) checkFiles() {
-	node := c.Place(&c.Files)
+	node := c.NodeOf(&c.Files)
 	if node == nil || node.Kind != source.Map {
 		return
 	}
@@ -22,37 +22,37 @@ func (c *checker) checkFiles() {
 			c.Problems.At(machine.Key, "files: no machine %q%s; there are: %s", name, source.Suggest(name, c.machineNames()),
 				shortList(c.machineNames()))
 		}
-		c.checkPlaces(machine.Value.Pairs)
+		c.checkFilePaths(machine.Value.Pairs)
 		for _, file := range machine.Value.Pairs {
 			text := c.Files[name][file.Key.Text]
 			if text.From != "" {
-				data, ok := c.beside(file.Value.Get("from"), text.From)
+				data, ok := c.readTextFile(file.Value.Get("from"), text.From)
 				if !ok {
 					continue
 				}
 				text.Text = string(data)
 				c.Files[name][file.Key.Text] = text
 			}
-			c.noteFile(file.Key.Text, file.Value, text)
+			c.warnAboutFile(file.Key.Text, file.Value, text)
 		}
 	}
 }
 
 // standardDirs lists directories that exist on every machine, along with their parents: those of hier(7) and those
 // where ksim installs files.
-var directories = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
+var standardDirs = [...]string{"/bin", "/etc/etcd", "/etc/kubernetes/manifests", "/etc/kubernetes/pki/etcd",
 	"/etc/systemd/system", "/home", "/mnt", "/opt", "/root/.kube", "/srv", ManifestDir, "/usr/bin", "/usr/local/bin",
 	"/var/lib/containerd", "/var/lib/etcd", "/var/lib/kubelet", "/var/log", "/var/tmp"}
 
 // checkFilePaths verifies that each of a machine's files has a unique path that is not a directory.
-func (c *checker) checkPlaces(files []source.Pair) {
+func (c *checker) checkFilePaths(files []source.Pair) {
 	why := map[string]string{} // maps each known directory to the reason it exists, for error messages
 	holds := func(dir, because string) {
 		for ; why[dir] == ""; dir = path.Dir(dir) {
 			why[dir] = because
 		}
 	}
-	for _, dir := range directories {
+	for _, dir := range standardDirs {
 		holds(dir, " of the machine")
 	}
 	names := map[string]string{} // maps each resolved path to the first file name that refers to it
@@ -78,11 +78,11 @@ func (c *checker) checkPlaces(files []source.Pair) {
 }
 
 // ReferencedFiles returns the files that were read from the scenario's directory while parsing it.
-func (s *Scenario) Beside() []string { return s.beside }
+func (s *Scenario) ReferencedFiles() []string { return s.referencedFiles }
 
 // readTextFile reads a file from the scenario's directory, and reports an error if it is an etcd snapshot.
-func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
-	if data, ok = c.readBeside(at, name); ok && dump.IsSnapshot(data) {
+func (c *checker) readTextFile(at *source.Node, name string) (data []byte, ok bool) {
+	if data, ok = c.readReferencedFile(at, name); ok && dump.IsSnapshot(data) {
 		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
 			name)
 		return nil, false
@@ -92,7 +92,7 @@ func (c *checker) beside(at *source.Node, name string) (data []byte, ok bool) {
 
 // readReferencedFile reads a file from the scenario's directory. On failure it reports a problem at the given node and
 // returns false.
-func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool) {
+func (c *checker) readReferencedFile(at *source.Node, name string) (data []byte, ok bool) {
 	if !filepath.IsLocal(name) || strings.Contains(name, `\`) {
 		c.Problems.At(at, "%q is outside the scenario's folder; paths are relative to it and stay in it", name)
 		return nil, false
@@ -106,11 +106,11 @@ func (c *checker) readBeside(at *source.Node, name string) (data []byte, ok bool
 		c.Problems.At(at, "%q cannot be read: %v", name, err)
 		return nil, false
 	}
-	if len(data) > source.MaxBeside {
-		c.Problems.At(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxBeside)
+	if len(data) > source.MaxReferencedFileBytes {
+		c.Problems.At(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxReferencedFileBytes)
 		return nil, false
 	}
-	c.Scenario.beside = append(c.Scenario.beside, name)
+	c.Scenario.referencedFiles = append(c.Scenario.referencedFiles, name)
 	return data, true
 }
 

@@ -25,10 +25,10 @@ func (c *checker) checkManifests() {
 	}
 	check := func(file, name, text string, place func(int) (int, int)) {
 		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
-		if c.vetted() && len(c.Traffic) == 0 { // prevalidated manifests are parsed only if checkTraffic needs their Services
+		if c.isPrevalidated() && len(c.Traffic) == 0 { // prevalidated manifests are parsed only if checkTraffic needs their Services
 			return
 		}
-		m := &manifestChecker{problems: &source.Problems{File: file}, notes: &c.notes, place: place,
+		m := &manifestChecker{problems: &source.Problems{File: file}, warnings: &c.manifestWarnings, locate: place,
 			namespaces: &namespaces, release: release, services: &c.services, custom: custom}
 		m.check(text)
 		custom = append(custom, m.defined...)
@@ -36,7 +36,7 @@ func (c *checker) checkManifests() {
 	}
 	taken := map[string]bool{}
 	for i, file := range c.origin.Manifests {
-		name := notInPath.ReplaceAllString(path.Base(filepath.ToSlash(file.Name)), "-")
+		name := unsafePathChars.ReplaceAllString(path.Base(filepath.ToSlash(file.Name)), "-")
 		if taken[name] {
 			name = fmt.Sprintf("%d-%s", i+1, name)
 		}
@@ -44,21 +44,21 @@ func (c *checker) checkManifests() {
 		check(file.Name, name, string(file.Data), nil)
 	}
 	for i := range c.Manifests {
-		text, node := c.Manifests[i], c.Place(&c.Manifests[i])
+		text, node := c.Manifests[i], c.NodeOf(&c.Manifests[i])
 		switch {
 		case text == "":
 		case isPath(text):
-			if data, ok := c.beside(node, text); ok {
+			if data, ok := c.readTextFile(node, text); ok {
 				check(text, text, string(data), nil)
 			}
 		default:
-			check(c.origin.Name, fmt.Sprintf("manifest-%d.yaml", i+1), text, node.Place)
+			check(c.origin.Name, fmt.Sprintf("manifest-%d.yaml", i+1), text, node.Position)
 		}
 	}
 }
 
 // unsafePathChars matches characters that would require quoting in a shell command.
-var notInPath = regexp.MustCompile(`[^\w.-]+`)
+var unsafePathChars = regexp.MustCompile(`[^\w.-]+`)
 
 // isPath reports whether an entry of the "manifests" section is a file path rather than inline YAML.
 func isPath(text string) bool {
@@ -68,15 +68,15 @@ func isPath(text string) bool {
 
 // manifestChecker validates the documents in one Kubernetes YAML manifest.
 type manifestChecker struct {
-	typed    bool // true if a step applies the file, in which case kubectl itself prints warnings
-	problems *source.Problems
-	notes    *notes // collects warnings about settings that are valid but have no effect
-	release  *api.Release
-	place    func(offset int) (line, column int) // converts an offset in text to a position in the scenario file; nil if text is a separate file
-	text     string
-	root     *source.Node // root node of the current document
-	start    int          // offset of the current document in text
-	document string
+	appliedByStep bool // true if a step applies the file, in which case kubectl itself prints warnings
+	problems      *source.Problems
+	warnings      *warningSet // collects warnings about settings that are valid but have no effect
+	release       *api.Release
+	locate        func(offset int) (line, column int) // converts an offset in text to a position in the scenario file; nil if text is a separate file
+	text          string
+	root          *source.Node // root node of the current document
+	start         int          // offset of the current document in text
+	document      string
 	// namespaces lists the namespaces that exist at the time the current document is applied.
 	namespaces *[]string
 	services   *[]*corev1.Service // the Services found so far
@@ -120,7 +120,7 @@ func stripComments(text string) string {
 }
 
 // errorAt reports a problem at the given line and column of the current document.
-func (m *manifestChecker) at(line, column int, format string, args ...any) {
+func (m *manifestChecker) errorAt(line, column int, format string, args ...any) {
 	message := format
 	if len(args) > 0 {
 		message = fmt.Sprintf(format, args...)
@@ -132,33 +132,33 @@ func (m *manifestChecker) at(line, column int, format string, args ...any) {
 // position converts a line and column in the current document to a line and column in the file.
 func (m *manifestChecker) position(line, column int) (int, int) {
 	offset := m.start + source.Offset(m.document, line, column)
-	if m.place != nil {
-		return m.place(offset)
+	if m.locate != nil {
+		return m.locate(offset)
 	}
 	before := m.text[:offset]
 	return strings.Count(before, "\n") + 1, len([]rune(before[strings.LastIndexByte(before, '\n')+1:])) + 1
 }
 
-func (m *manifestChecker) atNode(n *source.Node, format string, args ...any) {
-	m.at(n.Line, n.Column, format, args...)
+func (m *manifestChecker) errorAtNode(n *source.Node, format string, args ...any) {
+	m.errorAt(n.Line, n.Column, format, args...)
 }
 
 func (m *manifestChecker) checkDocument() {
 	inner := &source.Problems{}
 	m.root = source.ParseManifest([]byte(m.document), inner)
 	for _, p := range inner.List() {
-		m.at(p.Line, p.Column, "%s", p.Message)
+		m.errorAt(p.Line, p.Column, "%s", p.Message)
 	}
 	if m.root == nil || inner.Err() != nil {
 		return
 	}
 	if m.root.Kind != source.Map {
-		m.atNode(m.root, "%s, want a Kubernetes object", m.root.Describe())
+		m.errorAtNode(m.root, "%s, want a Kubernetes object", m.root.Describe())
 		return
 	}
 	var raw map[string]any
 	if err := yaml.Unmarshal([]byte(m.document), &raw); err != nil {
-		m.atNode(m.root, "%v", err)
+		m.errorAtNode(m.root, "%v", err)
 		return
 	}
 	m.checkObject(raw)
@@ -166,53 +166,53 @@ func (m *manifestChecker) checkDocument() {
 
 // warnAboutFile warns about parts of a file that would have no effect if a step applied it. It reports no errors,
 // because the scenario may intend the API server to reject the file.
-func (c *checker) noteFile(name string, at *source.Node, text FileText) {
+func (c *checker) warnAboutFile(name string, at *source.Node, text FileText) {
 	release, err := api.ParseRelease(c.Spec.Kubernetes)
 	if err != nil || !strings.HasSuffix(name, ".yaml") && !strings.HasSuffix(name, ".yml") ||
 		!strings.Contains(text.Text, "apiVersion:") {
 		return
 	}
-	m := &manifestChecker{problems: &source.Problems{File: c.origin.Name}, notes: &c.notes, place: at.Place,
-		namespaces: &[]string{}, release: release, services: &c.later, typed: true}
+	m := &manifestChecker{problems: &source.Problems{File: c.origin.Name}, warnings: &c.manifestWarnings, locate: at.Position,
+		namespaces: &[]string{}, release: release, services: &c.stepServices, appliedByStep: true}
 	if text.From != "" {
-		m.problems.File, m.place = text.From, nil
+		m.problems.File, m.locate = text.From, nil
 	}
 	m.check(text.Text)
 }
 
 // warningSet collects warnings about settings that are accepted but have no effect. Duplicates are merged into one
 // warning that lists all locations.
-type notes struct{ list []note }
+type warningSet struct{ list []groupedWarning }
 
-type note struct {
+type groupedWarning struct {
 	key string // warnings with the same key are merged
 	source.Problem
-	also []source.Problem // further occurrences of the same warning
+	otherLocations []source.Problem // further occurrences of the same warning
 }
 
 // add records a warning, merging it with an earlier one that has the same key.
-func (n *notes) add(key string, p source.Problem) {
+func (n *warningSet) add(key string, p source.Problem) {
 	for i := range n.list {
 		if n.list[i].key == key {
-			n.list[i].also = append(n.list[i].also, p)
+			n.list[i].otherLocations = append(n.list[i].otherLocations, p)
 			return
 		}
 	}
-	n.list = append(n.list, note{key: key, Problem: p})
+	n.list = append(n.list, groupedWarning{key: key, Problem: p})
 }
 
 // maxOtherLocations limits how many additional locations a warning lists. A heuristic: enough for the user to find the
 // rest by searching the file.
-const maxAlso = 8
+const maxOtherLocations = 8
 
 // warnings returns the merged warnings in the order in which they were found.
-func (n *notes) warnings() []source.Problem {
+func (n *warningSet) warnings() []source.Problem {
 	var list []source.Problem
 	for _, one := range n.list {
 		var places []string
-		for i, p := range one.also {
-			if i == maxAlso {
-				places = append(places, fmt.Sprintf("and %d more", len(one.also)-maxAlso))
+		for i, p := range one.otherLocations {
+			if i == maxOtherLocations {
+				places = append(places, fmt.Sprintf("and %d more", len(one.otherLocations)-maxOtherLocations))
 				break
 			}
 			place := fmt.Sprintf("%d:%d", p.Line, p.Column)

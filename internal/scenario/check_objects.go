@@ -26,7 +26,7 @@ import (
 func (m *manifestChecker) checkObject(raw map[string]any) {
 	apiVersion, kind := m.root.Get("apiVersion"), m.root.Get("kind")
 	if apiVersion == nil || kind == nil {
-		m.atNode(m.root, "apiVersion or kind is missing, want a Kubernetes object")
+		m.errorAtNode(m.root, "apiVersion or kind is missing, want a Kubernetes object")
 		return
 	}
 	if items := m.root.Get("items"); items != nil || kind.Text == "List" && apiVersion.Text == "v1" {
@@ -39,50 +39,50 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 		mapping = m.release.CustomMapping(m.custom, gvk)
 	}
 	if mapping == nil {
-		m.unknownKind(apiVersion, kind)
+		m.reportUnknownKind(apiVersion, kind)
 		return
 	}
-	m.checkBehaviours()
+	m.checkBehaviorAnnotations()
 	m.checkHooks(mapping.GVK.Kind)
-	m.checkUnplayed(mapping.GVK.Kind)
+	m.checkUnsimulatedCommands(mapping.GVK.Kind)
 	obj := m.decode(mapping, raw)
 	if obj == nil {
 		return
 	}
-	if why := mapping.Resource.Note(); why != "" {
-		m.note("kind "+kind.Text, kind, "%s is stored and listed: %s", kind.Text, why)
-	} else if why := mapping.Resource.WarningOf(obj); why != "" && !m.typed {
-		m.note(why, kind, "%s", why)
+	if why := mapping.Resource.Limitation(); why != "" {
+		m.warn("kind "+kind.Text, kind, "%s is stored and listed: %s", kind.Text, why)
+	} else if why := mapping.Resource.WarningOf(obj); why != "" && !m.appliedByStep {
+		m.warn(why, kind, "%s", why)
 	}
-	if t := containerd.Template(obj); t != nil {
-		for _, image := range containerd.Guessed(t.Annotations, &t.Spec) {
-			m.note("image "+images.Find(image, nil).Repository, kind, "%s", containerd.GuessWarning(image))
+	if t := containerd.PodTemplateOf(obj); t != nil {
+		for _, image := range containerd.UnknownServerImages(t.Annotations, &t.Spec) {
+			m.warn("image "+images.Find(image, nil).Repository, kind, "%s", containerd.UnknownServerWarning(image))
 		}
 	}
 	m.validate(mapping.Resource, obj)
 	if service, ok := obj.(*corev1.Service); ok {
-		m.checkTopology()
+		m.checkTopologyHints()
 		*m.services = append(*m.services, service)
 	}
-	if u, ok := obj.(*unstructured.Unstructured); ok && crd.Is(u) {
-		m.define(u, kind)
+	if u, ok := obj.(*unstructured.Unstructured); ok && crd.IsDefinition(u) {
+		m.registerCRD(u, kind)
 	}
 }
 
 // registerCRD records the kind that a CustomResourceDefinition defines, so that later manifests can use it.
-func (m *manifestChecker) define(u *unstructured.Unstructured, kind *source.Node) {
-	d, _, err := crd.Read(u)
-	if err != nil || d.Preferred() == nil {
+func (m *manifestChecker) registerCRD(u *unstructured.Unstructured, kind *source.Node) {
+	d, _, err := crd.Parse(u)
+	if err != nil || d.PreferredVersion() == nil {
 		return
 	}
-	m.defined = append(m.defined, api.CustomResource(d, d.Preferred()))
+	m.defined = append(m.defined, api.CustomResource(d, d.PreferredVersion()))
 	for i := range d.Spec.Versions {
 		v := &d.Spec.Versions[i]
 		if v.Schema == nil {
 			continue
 		}
-		if unchecked := v.Schema.OpenAPIV3Schema.Unchecked(); len(unchecked) > 0 {
-			m.note("schema of "+d.Name+" "+v.Name, kind, "of the schema of %s in %s nothing looks at %s", d.Spec.Names.Kind,
+		if unchecked := v.Schema.OpenAPIV3Schema.UnenforcedKeywords(); len(unchecked) > 0 {
+			m.warn("schema of "+d.Name+" "+v.Name, kind, "of the schema of %s in %s nothing looks at %s", d.Spec.Names.Kind,
 				v.Name, strings.Join(unchecked, ", "))
 		}
 	}
@@ -93,17 +93,17 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 	items := list.Get("items")
 	values, _ := raw["items"].([]any)
 	if items == nil || items.Kind != source.List || len(items.Items) != len(values) {
-		m.atNode(list, "items is missing, want a list of Kubernetes objects")
+		m.errorAtNode(list, "items is missing, want a list of Kubernetes objects")
 		return
 	}
 	for i, item := range items.Items {
 		value, ok := values[i].(map[string]any)
 		if m.root = item; !ok {
-			m.atNode(item, "%s, want a Kubernetes object", item.Describe())
+			m.errorAtNode(item, "%s, want a Kubernetes object", item.Describe())
 			continue
 		}
 		if item.Get("kind") == nil && item.Get("apiVersion") == nil {
-			api.NameItem(raw, value)
+			api.SetItemKind(raw, value)
 			for _, key := range []string{"apiVersion", "kind"} {
 				if text, ok := value[key].(string); ok {
 					item.Set(key, text)
@@ -116,9 +116,9 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 }
 
 // warn adds a warning about a setting that is valid but has no effect.
-func (m *manifestChecker) note(key string, at *source.Node, format string, args ...any) {
+func (m *manifestChecker) warn(key string, at *source.Node, format string, args ...any) {
 	line, column := m.position(at.Line, at.Column)
-	m.notes.add(key, source.Problem{File: m.problems.File, Line: line, Column: column,
+	m.warnings.add(key, source.Problem{File: m.problems.File, Line: line, Column: column,
 		Message: fmt.Sprintf(format, args...)})
 }
 
@@ -130,17 +130,17 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 	for {
 		text, err := json.Marshal(raw)
 		if err != nil {
-			m.atNode(m.root, "%v", err)
+			m.errorAtNode(m.root, "%v", err)
 			return nil
 		}
 		read, err := mapping.Decode(text)
 		if err == nil {
 			good = good && len(read.Unknown) == 0
 			for _, problem := range read.Unknown {
-				m.strictProblem(problem.Error(), reflect.TypeOf(read.Object))
+				m.reportStrictError(problem.Error(), reflect.TypeOf(read.Object))
 			}
 			for i := range read.Findings {
-				good = m.finding(mapping, &read.Findings[i]) && good
+				good = m.reportFinding(mapping, &read.Findings[i]) && good
 			}
 			if good {
 				return read.Object
@@ -148,8 +148,8 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 			return nil
 		}
 		good = false
-		if !m.tellMisfits(mapping, raw) {
-			m.atNode(m.root, "%s", strings.TrimPrefix(err.Error(), "json: "))
+		if !m.reportInvalidValues(mapping, raw) {
+			m.errorAtNode(m.root, "%s", strings.TrimPrefix(err.Error(), "json: "))
 			return nil
 		}
 	}
@@ -157,7 +157,7 @@ func (m *manifestChecker) decode(mapping *api.Mapping, raw map[string]any) api.O
 
 // reportInvalidValues reports and removes values that cannot be decoded into their fields. Because not every decoding
 // error names its field, it finds them by decoding each value in isolation.
-func (m *manifestChecker) tellMisfits(mapping *api.Mapping, raw map[string]any) (found bool) {
+func (m *manifestChecker) reportInvalidValues(mapping *api.Mapping, raw map[string]any) (found bool) {
 	var wrong string
 	fails := func(part any) bool {
 		object := part.(map[string]any)
@@ -171,17 +171,17 @@ func (m *manifestChecker) tellMisfits(mapping *api.Mapping, raw map[string]any) 
 		}
 		return err != nil
 	}
-	misfits(raw, fails, func(path []string) {
+	removeInvalidValues(raw, fails, func(path []string) {
 		found = true
-		m.misfit(path, wrong)
+		m.reportInvalidValue(path, wrong)
 	})
 	return found
 }
 
 // typeMismatchPattern extracts the expected type from a JSON type mismatch error.
-var wantedType = regexp.MustCompile(`unmarshal .* of type (\S+)$`)
+var typeMismatchPattern = regexp.MustCompile(`unmarshal .* of type (\S+)$`)
 
-func (m *manifestChecker) misfit(path []string, wrong string) {
+func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 	node := m.root
 	for _, key := range path {
 		node = node.Find("[" + strings.Trim(key, "[]") + "]")
@@ -190,25 +190,25 @@ func (m *manifestChecker) misfit(path []string, wrong string) {
 	if what[0] == '"' && isBoolean(node) {
 		what = node.Text + " (without quotes a boolean)"
 	}
-	if wanted := wantedType.FindStringSubmatch(wrong); wanted != nil {
+	if wanted := typeMismatchPattern.FindStringSubmatch(wrong); wanted != nil {
 		wrong = ", want " + wanted[1]
 	} else {
 		wrong = ": " + wrong
 	}
-	m.atNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
+	m.errorAtNode(node, "%s: %s%s", strings.ReplaceAll(strings.Join(path, "."), ".[", "["), what, wrong)
 }
 
 // removeInvalidValues removes each value below from that makes decoding fail on its own, and calls report with its path
 // of keys and "[0]"-style indexes. If from itself is invalid regardless of its contents, it returns true and changes
 // nothing.
-func misfits(from any, fails func(whole any) bool, tell func(path []string)) (itself bool) {
+func removeInvalidValues(from any, fails func(whole any) bool, report func(path []string)) (itself bool) {
 	below := func(key string, value any, alone func(any) bool) (misfit bool) {
 		if value == nil || !alone(value) {
 			return false
 		}
-		misfit = misfits(value, alone, func(path []string) { tell(append([]string{key}, path...)) })
+		misfit = removeInvalidValues(value, alone, func(path []string) { report(append([]string{key}, path...)) })
 		if misfit {
-			tell([]string{key})
+			report([]string{key})
 		}
 		return misfit
 	}
@@ -237,11 +237,11 @@ func misfits(from any, fails func(whole any) bool, tell func(path []string)) (it
 	return true
 }
 
-var indices = regexp.MustCompile(`\[\d+\]`)
+var indexPattern = regexp.MustCompile(`\[\d+\]`)
 
 // reportFinding warns about a field that ksim ignores. If the field does not exist in the release, it reports an error
 // and returns false.
-func (m *manifestChecker) finding(mapping *api.Mapping, f *fields.Finding) bool {
+func (m *manifestChecker) reportFinding(mapping *api.Mapping, f *fields.Finding) bool {
 	node := m.root
 	parent, last := "", f.Path
 	if i := strings.LastIndexByte(f.Path, '.'); i >= 0 {
@@ -254,15 +254,15 @@ func (m *manifestChecker) finding(mapping *api.Mapping, f *fields.Finding) bool 
 		}
 	}
 	if f.Kind == fields.Unknown {
-		m.atNode(node, "%s", f.String())
+		m.errorAtNode(node, "%s", f.String())
 		return false
 	}
-	m.note(mapping.GVK.Kind+" "+indices.ReplaceAllString(f.Path, "[]")+" "+f.Why, node, "%s", f.String())
+	m.warn(mapping.GVK.Kind+" "+indexPattern.ReplaceAllString(f.Path, "[]")+" "+f.Message, node, "%s", f.String())
 	return true
 }
 
 // reportUnknownKind explains why the cluster does not serve a kind and suggests alternatives.
-func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
+func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
 	var elsewhere, kinds, siblings []string // other API versions that serve the kind; all kinds; the kinds in the requested API version
 	for _, r := range api.Resources() {
 		versions := m.release.Versions(r)
@@ -279,21 +279,21 @@ func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
 	what := fmt.Sprintf("no kind %q in version %q", kind.Text, apiVersion.Text)
 	gvk := schema.FromAPIVersionAndKind(apiVersion.Text, kind.Text)
 	if m.release.CustomMapping(m.defined, gvk) != nil {
-		m.atNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
+		m.errorAtNode(kind, "%s yet: kubectl looks for the kinds of a manifest before it creates any of it; its "+
 			"CustomResourceDefinition belongs into a manifest before this one", what)
 		return
 	}
-	first, last, known := api.Since(gvk)
+	first, last, known := api.ServedRange(gvk)
 	if known {
-		what += " in " + m.release.MinorVersion() + ": " + span(first, last)
+		what += " in " + m.release.MinorVersion() + ": " + describeReleaseRange(first, last)
 	}
 	switch {
 	case len(elsewhere) > 0:
-		m.atNode(apiVersion, "%s; it is in %s", what, strings.Join(elsewhere, ", "))
+		m.errorAtNode(apiVersion, "%s; it is in %s", what, strings.Join(elsewhere, ", "))
 	case known:
-		m.atNode(apiVersion, "%s", what)
+		m.errorAtNode(apiVersion, "%s", what)
 	case len(siblings) > 0:
-		m.atNode(kind, "%s%s; there are: %s", what, source.Suggest(kind.Text, kinds), strings.Join(siblings, ", "))
+		m.errorAtNode(kind, "%s%s; there are: %s", what, source.Suggest(kind.Text, kinds), strings.Join(siblings, ", "))
 	default:
 		hint := source.Suggest(kind.Text, kinds)
 		for _, gvk := range m.release.Kinds() {
@@ -301,14 +301,14 @@ func (m *manifestChecker) unknownKind(apiVersion, kind *source.Node) {
 				hint += "; " + gvk.Kind + " is in " + gvk.GroupVersion().String()
 			}
 		}
-		m.atNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
+		m.errorAtNode(kind, "%s%s; allowed: the kinds of %s, and those that a CustomResourceDefinition in a manifest before "+
 			"this one defines", what, hint, m.release.MinorVersion())
 	}
 }
 
 // describeReleaseRange says in which Kubernetes minor releases an API was added and removed. last is 0 if it has not
 // been removed.
-func span(first, last int) string {
+func describeReleaseRange(first, last int) string {
 	switch {
 	case last == 0:
 		return fmt.Sprintf("it was added in v1.%d", first)
@@ -321,7 +321,7 @@ func span(first, last int) string {
 var quotedPath = regexp.MustCompile(`"([^"]+)"$`)
 
 // reportStrictError reports an unknown or duplicate field at its position in the document.
-func (m *manifestChecker) strictProblem(message string, object reflect.Type) {
+func (m *manifestChecker) reportStrictError(message string, object reflect.Type) {
 	node := m.root
 	if path := quotedPath.FindStringSubmatch(message); path != nil {
 		parent, last := "", path[1]
@@ -335,7 +335,7 @@ func (m *manifestChecker) strictProblem(message string, object reflect.Type) {
 			message += source.Suggest(last, there) + "; allowed: " + strings.Join(source.Nearest(last, there), ", ")
 		}
 	}
-	m.atNode(node, "%s", message)
+	m.errorAtNode(node, "%s", message)
 }
 
 // yamlBooleans lists the words that are booleans in YAML 1.1, the version that Kubernetes parses.
@@ -353,8 +353,8 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 	case obj.GetNamespace() == "":
 		obj.SetNamespace(corev1.NamespaceDefault)
 	case !slices.Contains(*m.namespaces, obj.GetNamespace()):
-		m.atNode(m.root.Find("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
-			obj.GetNamespace(), source.Suggest(obj.GetNamespace(), *m.namespaces), listed(*m.namespaces))
+		m.errorAtNode(m.root.Find("metadata.namespace"), "no namespace %q%s; there are: %s, or one from a Namespace above",
+			obj.GetNamespace(), source.Suggest(obj.GetNamespace(), *m.namespaces), joinOrNone(*m.namespaces))
 	}
 	api.PrepareForCreate(obj)
 	api.SetDefaults(obj)
@@ -363,26 +363,26 @@ func (m *manifestChecker) validate(res *api.Resource, obj api.Object) {
 		if node == nil {
 			node = m.root
 		}
-		m.atNode(node, "%s", e.Error())
+		m.errorAtNode(node, "%s", e.Error())
 	}
 }
 
 // checkTopologyHints warns about Service annotations that request topology-aware routing, which ksim does not model
 // (pkg/apis/core/v1 annotation_key_constants.go, v1.36).
-func (m *manifestChecker) checkTopology() {
+func (m *manifestChecker) checkTopologyHints() {
 	annotations := m.lookup("metadata.annotations")
 	if annotations == nil {
 		return
 	}
 	for _, name := range []string{corev1.AnnotationTopologyMode, corev1.DeprecatedAnnotationTopologyAwareHints} {
 		if asked := annotations.Get(name); asked != nil && strings.EqualFold(asked.Text, "auto") {
-			m.note(name, asked, "%s is not modelled: all endpoints get requests alike", name)
+			m.warn(name, asked, "%s is not modelled: all endpoints get requests alike", name)
 		}
 	}
 }
 
 // checkBehaviorAnnotations validates the container.ksim.dev/NAME annotations of a pod or pod template.
-func (m *manifestChecker) checkBehaviours() {
+func (m *manifestChecker) checkBehaviorAnnotations() {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
 		annotations := m.lookup(path + "metadata.annotations")
 		if annotations == nil {
@@ -404,10 +404,10 @@ func (m *manifestChecker) checkBehaviours() {
 				continue
 			}
 			if !slices.Contains(containers, name) {
-				m.atNode(pair.Key, "no container %q%s; there are: %s", name, source.Suggest(name, containers), listed(containers))
+				m.errorAtNode(pair.Key, "no container %q%s; there are: %s", name, source.Suggest(name, containers), joinOrNone(containers))
 			}
-			if _, err := containerd.ParseBehaviour(pair.Value.Text); err != nil {
-				m.atNode(pair.Value, "%v", err)
+			if _, err := containerd.ParseBehavior(pair.Value.Text); err != nil {
+				m.errorAtNode(pair.Value, "%v", err)
 			}
 		}
 	}
@@ -439,15 +439,15 @@ func (m *manifestChecker) checkHook(path string, command *source.Node, kind stri
 	for _, word := range command.Items {
 		argv = append(argv, word.Text)
 	}
-	if foreign := containerd.Foreign(argv); foreign != "" {
-		m.note(kind+" "+indices.ReplaceAllString(path, "[]"), command,
+	if foreign := containerd.UnsimulatedPrograms(argv); foreign != "" {
+		m.warn(kind+" "+indexPattern.ReplaceAllString(path, "[]"), command,
 			"%s: ksim does not have %s: it takes no time and succeeds", path, foreign)
 	}
 }
 
 // checkUnsimulatedCommands warns about containers that must run to completion (init containers and Job containers) but
 // whose command ksim cannot run.
-func (m *manifestChecker) checkUnplayed(kind string) {
+func (m *manifestChecker) checkUnsimulatedCommands(kind string) {
 	for _, path := range []string{"", "spec.template.", "spec.jobTemplate.spec.template."} {
 		for _, list := range []string{"initContainers", "containers"} {
 			containers := m.lookup(path + "spec." + list)
@@ -455,11 +455,11 @@ func (m *manifestChecker) checkUnplayed(kind string) {
 				continue
 			}
 			for i, container := range containers.Items {
-				if policy := container.Get("restartPolicy"); policy == nil && !m.ends(container, path) {
+				if policy := container.Get("restartPolicy"); policy == nil && !m.hasKnownBehavior(container, path) {
 					at := fmt.Sprintf("%sspec.%s[%d]", path, list, i)
-					m.note(kind+" "+indices.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
+					m.warn(kind+" "+indexPattern.ReplaceAllString(at, "[]")+" ends", container, "%s ends with status 0 after %s: ksim "+
 						"does not run its program; to change that, annotate the pod with %s%s: \"runs=5s exits=1\"", at,
-						containerd.UnplayedFor, containerd.AnnotationPrefix, container.Get("name").Text)
+						containerd.UnsimulatedRunTime, containerd.AnnotationPrefix, container.Get("name").Text)
 				}
 			}
 		}
@@ -468,7 +468,7 @@ func (m *manifestChecker) checkUnplayed(kind string) {
 
 // hasKnownBehavior reports whether ksim can run a container's command, or an annotation specifies the container's
 // behavior. path locates the pod within the object.
-func (m *manifestChecker) ends(container *source.Node, path string) bool {
+func (m *manifestChecker) hasKnownBehavior(container *source.Node, path string) bool {
 	name := container.Get("name")
 	if name == nil {
 		return true // the missing name is reported by object validation
@@ -485,7 +485,7 @@ func (m *manifestChecker) ends(container *source.Node, path string) bool {
 			}
 		}
 	}
-	return containerd.Foreign(argv) == ""
+	return containerd.UnsimulatedPrograms(argv) == ""
 }
 
 // lookup returns the YAML node at the given dot-separated path, or nil if there is none.

@@ -14,7 +14,7 @@ import (
 
 // maxWritesPerSecond limits the background write load on etcd. A heuristic: above this rate a real member's CPU becomes
 // significant, and ksim does not model it.
-const maxLoad = 2000
+const maxWritesPerSecond = 2000
 
 // delayFields is Delay without its methods, so that it is decoded as a plain struct.
 type delayFields Delay
@@ -34,7 +34,7 @@ func (t *Delay) Schema() map[string]any {
 }
 
 // checkPerformance validates the network, disk and load settings and stores them in the cluster spec.
-func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
+func (c *checker) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
 	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
@@ -47,24 +47,24 @@ func (c *checker) checkSpeed(in *Cluster, s *spec.Cluster) {
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)
 	n.BetweenZones, n.BetweenZonesP99 = c.checkDelay(&net.BetweenZones, "betweenZones", defaultZoneDelay, far)
 	if in.Disk.P99 != nil && in.Disk.Fsync.P99 != nil {
-		c.wrong(in.Disk.P99, "p99: fsync has a p99 of its own; keep one of the two")
+		c.errorf(in.Disk.P99, "p99: fsync has a p99 of its own; keep one of the two")
 	}
 	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.BetweenZones.P99 != nil) {
-		c.wrong(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
+		c.errorf(net.P99, "p99: it has no effect beside the p99 inside latency or betweenZones; keep one of the two")
 	}
-	c.checkDistances(net, s)
+	c.warnIneffectiveLatency(net, s)
 	s.Load = spec.Load{Nodes: ptr.Deref(in.Load.Nodes, 0), Writes: ptr.Deref(in.Load.Writes, 0)}
-	if nodes := s.Load.Nodes; in.Load.Nodes != nil && (nodes < s.Nodes() || nodes > maxWorkers) {
-		c.wrong(in.Load.Nodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.Nodes(), maxWorkers)
+	if nodes := s.Load.Nodes; in.Load.Nodes != nil && (nodes < s.NodeCount() || nodes > maxWorkers) {
+		c.errorf(in.Load.Nodes, "nodes: %d, want %d (the simulated nodes count, too) to %d", nodes, s.NodeCount(), maxWorkers)
 	}
-	if s.Load.Writes < 0 || s.Load.Writes > maxLoad {
-		c.wrong(in.Load.Writes, "writes: %d, want 0 to %d a second", s.Load.Writes, maxLoad)
+	if s.Load.Writes < 0 || s.Load.Writes > maxWritesPerSecond {
+		c.errorf(in.Load.Writes, "writes: %d, want 0 to %d a second", s.Load.Writes, maxWritesPerSecond)
 	}
 }
 
 // warnIneffectiveLatency warns when the latency or betweenZones setting does not apply where the author probably
 // expects it to.
-func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
+func (c *checker) warnIneffectiveLatency(net *Network, s *spec.ClusterSpec) {
 	all, n := s.Machines(), s.Network
 	zoned := slices.ContainsFunc(all, func(m spec.Machine) bool { return m.Zone != all[0].Zone })
 	switch between := cmp.Or(net.BetweenZones.P50, net.BetweenZones.P99); {
@@ -73,25 +73,25 @@ func (c *checker) checkDistances(net *Network, s *spec.Cluster) {
 			"set latency")
 	case zoned && between == nil && n.Latency > n.BetweenZones:
 		c.warn(net.Latency.P50, 0, "latency: it counts only inside a zone, and the zones stay %s apart; set "+
-			"betweenZones, too", Duration(n.BetweenZones))
+			"betweenZones, too", FormatDuration(n.BetweenZones))
 	}
 }
 
 // checkDelay validates a Delay and returns its median and p99, where a p99 of 0 means none. siblingP99 is the p99 key
 // of the enclosing section, used if the Delay has none of its own.
-func (c *checker) checkDelay(t *Delay, what string, otherwise time.Duration, beside *time.Duration) (
+func (c *checker) checkDelay(t *Delay, what string, otherwise time.Duration, siblingP99 *time.Duration) (
 	median, p99 time.Duration) {
 	given := t.P99
 	if given == nil {
-		given = beside
+		given = siblingP99
 	}
 	median, p99 = ptr.Deref(t.P50, otherwise), ptr.Deref(given, 0)
 	switch {
 	case given == nil:
 	case median == 0:
-		c.wrong(given, "p99: %s is 0, and a p99 needs a median above 0", what)
+		c.errorf(given, "p99: %s is 0, and a p99 needs a median above 0", what)
 	case p99 < median:
-		c.wrong(given, "p99: %s, want at least the median of %s, %s", Duration(p99), what, Duration(median))
+		c.errorf(given, "p99: %s, want at least the median of %s, %s", FormatDuration(p99), what, FormatDuration(median))
 	}
 	return median, p99
 }

@@ -15,21 +15,21 @@ import (
 
 // Default values of scenario fields, as documented in docs/scenarios.md.
 const (
-	AfterLastStep      = 2 * time.Minute
-	DefaultWhenTimeout = 10 * time.Minute
+	DefaultTimeAfterLastStep = 2 * time.Minute
+	DefaultWhenTimeout       = 10 * time.Minute
 
 	// DefaultDrillTimeLimit is the virtual time that a learner has to solve a drill, unless the scenario sets timeLimit.
-	DrillLimit = time.Hour
+	DefaultDrillTimeLimit = time.Hour
 )
 
 // MaxDuration is the longest virtual time that a run may last. A heuristic: simulating a month takes about half a
 // minute.
-const MaxLength = 30 * 24 * time.Hour
+const MaxDuration = 30 * 24 * time.Hour
 
 // checkMaxDuration rejects a duration above MaxDuration, which would take too long to simulate.
-func (c *checker) checkLength(key string, length *time.Duration) {
-	if length != nil && *length > MaxLength {
-		c.wrong(length, "%s: %s, want at most %s (30 days)", key, Duration(*length), Duration(MaxLength))
+func (c *checker) checkMaxDuration(key string, length *time.Duration) {
+	if length != nil && *length > MaxDuration {
+		c.errorf(length, "%s: %s, want at most %s (30 days)", key, FormatDuration(*length), FormatDuration(MaxDuration))
 	}
 }
 
@@ -60,19 +60,19 @@ func (c *checker) checkSteps() {
 	c.end = ptr.Deref(c.Duration, 0)
 	for i := range c.Steps {
 		s := &c.Steps[i]
-		if node := c.Place(s); node != nil {
+		if node := c.NodeOf(s); node != nil {
 			s.Line = node.Line
 		}
-		c.unique(seen, &s.Name, "step")
+		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
-	if c.Duration == nil && c.allTimed() {
-		c.end = last + AfterLastStep
+	if c.Duration == nil && c.allStepsTimed() {
+		c.end = last + DefaultTimeAfterLastStep
 	}
 	c.checkRequests(max(c.end, last))
 	for i := range c.Notes {
 		if n := &c.Notes[i]; c.end > 0 && n.At > c.end {
-			c.wrong(&n.At, "at: %s is after the end (%s)", Duration(n.At), Duration(c.end))
+			c.errorf(&n.At, "at: %s is after the end (%s)", FormatDuration(n.At), FormatDuration(c.end))
 		}
 	}
 	slices.SortStableFunc(c.Notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
@@ -84,32 +84,32 @@ func (c *checker) checkStep(s *Step, last *time.Duration) {
 		s.Name = FirstLine(s.Run)
 	}
 	c.checkStart(s, last)
-	c.checkLength("at", s.At)
-	c.checkLength("after", s.After)
-	c.checkLength("timeout", s.Timeout)
-	c.checkLength("interrupt", s.Interrupt)
-	c.machine(&s.On, "on")
+	c.checkMaxDuration("at", s.At)
+	c.checkMaxDuration("after", s.After)
+	c.checkMaxDuration("timeout", s.Timeout)
+	c.checkMaxDuration("interrupt", s.Interrupt)
+	c.checkMachineName(&s.On, "on")
 	if s.Output != "" {
 		if _, err := regexp.Compile(s.Output); err != nil {
-			c.wrong(&s.Output, "output: %v", err)
+			c.errorf(&s.Output, "output: %v", err)
 		}
 	}
 	if strings.TrimSpace(s.Run) == "" {
-		if c.Place(&s.Run) != nil && c.Place(&s.Run).Kind == source.Scalar {
-			c.wrong(&s.Run, "run: nothing to run")
+		if c.NodeOf(&s.Run) != nil && c.NodeOf(&s.Run).Kind == source.Scalar {
+			c.errorf(&s.Run, "run: nothing to run")
 		}
 		return
 	}
-	c.typed = append(c.typed, s.Run)
+	c.stepScripts = append(c.stepScripts, s.Run)
 	if s.Exit.Status != 0 {
 		return // the step is expected to fail, so errors in its commands are intentional
 	}
-	for _, issue := range shell.Check(s.Run, c.Spec, c.typed...) {
+	for _, issue := range shell.Check(s.Run, c.Spec, c.stepScripts...) {
 		if s.Exit.Any { // the step may fail, as in a saved session, but a typo is still worth a warning
 			c.warn(&s.Run, issue.Offset, "%s", issue.Message)
 			continue
 		}
-		c.Problems.Within(c.Place(&s.Run), issue.Offset, "%s", issue.Message)
+		c.Problems.AtOffset(c.NodeOf(&s.Run), issue.Offset, "%s", issue.Message)
 	}
 }
 
@@ -121,11 +121,11 @@ func (c *checker) checkStart(s *Step, last *time.Duration) {
 		}
 	}
 	if starts > 1 {
-		c.wrong(s, "step %q has more than one of at, after, when; allowed is one", s.Name)
+		c.errorf(s, "step %q has more than one of at, after, when; allowed is one", s.Name)
 	}
 	c.checkCondition(&s.When)
 	if s.Timeout != nil && s.When == "" {
-		c.wrong(s.Timeout, "timeout: says how long when waits; this step has none")
+		c.errorf(s.Timeout, "timeout: says how long when waits; this step has none")
 	}
 	if s.At == nil {
 		*last += ptr.Deref(s.After, 0)
@@ -134,8 +134,8 @@ func (c *checker) checkStart(s *Step, last *time.Duration) {
 	}
 	c.checkBeforeEnd("at", s.At, *s.At)
 	if *s.At < *last {
-		c.wrong(s.At, "at: %s is before the step above it (%s); steps run in the order of the file", Duration(*s.At),
-			Duration(*last))
+		c.errorf(s.At, "at: %s is before the step above it (%s); steps run in the order of the file", FormatDuration(*s.At),
+			FormatDuration(*last))
 	}
 	*last = max(*last, *s.At)
 }
@@ -146,15 +146,15 @@ func (c *checker) checkBeforeEnd(key string, given *time.Duration, begins time.D
 	switch end := c.end; {
 	case given == nil || end == 0 || begins < end:
 	case begins > end:
-		c.wrong(given, "%s: the step begins at %s, after the end (duration: %s)", key, Duration(begins), Duration(end))
+		c.errorf(given, "%s: the step begins at %s, after the end (duration: %s)", key, FormatDuration(begins), FormatDuration(end))
 	default:
 		c.warn(given, 0, "%s: the step begins when the run ends (duration: %s), so nothing shows what it does", key,
-			Duration(end))
+			FormatDuration(end))
 	}
 }
 
 // allStepsTimed reports whether every step has a fixed start time.
-func (s *Scenario) allTimed() bool {
+func (s *Scenario) allStepsTimed() bool {
 	for _, step := range s.Steps {
 		if step.At == nil {
 			return false

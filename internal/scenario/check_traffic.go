@@ -20,9 +20,9 @@ import (
 
 // Default probe settings. The one-second interval is ksim's own choice, not taken from upstream.
 const (
-	trafficTimeout       = 10 * time.Second
-	trafficLate          = time.Second
-	DefaultProbeInterval = time.Second
+	defaultProbeTimeout   = 10 * time.Second
+	defaultProbeLateAfter = time.Second
+	DefaultProbeInterval  = time.Second
 )
 
 // ServiceRef identifies the Service, and optionally the port, that a probe sends requests to.
@@ -69,7 +69,7 @@ func (t *ServiceRef) PortOf(service *corev1.Service) (*corev1.ServicePort, error
 		}
 		return p, nil
 	}
-	return nil, fmt.Errorf("%s has no port %q; it has: %s", t, t.Port, listed(ports))
+	return nil, fmt.Errorf("%s has no port %q; it has: %s", t, t.Port, joinOrNone(ports))
 }
 
 // CheckReachable returns an error if the Service's definition makes it unreachable for probes, regardless of the state
@@ -89,31 +89,31 @@ func (c *checker) checkTraffic() {
 	seen := map[string]bool{}
 	for i := range c.Traffic {
 		t := &c.Traffic[i]
-		c.unique(seen, &t.Name, "traffic")
-		c.machine(&t.From, "from")
+		c.checkUnique(seen, &t.Name, "traffic")
+		c.checkMachineName(&t.From, "from")
 		switch {
 		case t.Service != "" && t.API != "":
-			c.wrong(&t.API, "service and api: a probe has only one of them")
-		case c.Place(&t.Service) != nil:
+			c.errorf(&t.API, "service and api: a probe has only one of them")
+		case c.NodeOf(&t.Service) != nil:
 			c.checkService(t)
 		case t.API == "heartbeat" && t.From != "":
-			c.wrong(&t.From, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
-		case c.Place(&t.API) == nil:
-			c.wrong(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
+			c.errorf(&t.From, "from: a probe of heartbeats looks at all workers, and sends nothing itself")
+		case c.NodeOf(&t.API) == nil:
+			c.errorf(t, "service or api is missing: what the probe asks, a Service by name, or the API: write or read")
 		}
 		if t.API != "" && t.API != "read" && t.API != "heartbeat" && t.Name != "" && !ValidName(t.Name) {
-			c.wrong(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
+			c.errorf(&t.Name, "name: %q; this probe creates objects of that name, so allowed are lower-case letters, digits "+
 				"and dashes", t.Name)
 		}
 		if t.Every != nil && *t.Every < time.Millisecond {
-			c.wrong(t.Every, "every: %s, want 1ms or more", Duration(*t.Every))
+			c.errorf(t.Every, "every: %s, want 1ms or more", FormatDuration(*t.Every))
 		}
 		if t.Timeout != nil && *t.Timeout == 0 {
-			c.wrong(t.Timeout, "timeout: 0, want more than 0")
+			c.errorf(t.Timeout, "timeout: 0, want more than 0")
 		}
 		if length := c.Scenario.Duration; length != nil && t.Begins > *length {
-			c.wrong(&t.Begins, "begins: %s, but the run ends at %s, so the probe would send nothing", Duration(t.Begins),
-				Duration(*length))
+			c.errorf(&t.Begins, "begins: %s, but the run ends at %s, so the probe would send nothing", FormatDuration(t.Begins),
+				FormatDuration(*length))
 		}
 	}
 }
@@ -132,29 +132,29 @@ func (c *checker) checkRequests(length time.Duration) {
 		}
 	}
 	if total > MaxRequests {
-		c.wrong(&c.Traffic, "traffic: %d requests in %s, want at most %d: a longer every, or a shorter run", total,
-			Duration(length), MaxRequests)
+		c.errorf(&c.Traffic, "traffic: %d requests in %s, want at most %d: a longer every, or a shorter run", total,
+			FormatDuration(length), MaxRequests)
 	}
 }
 
 // checkService validates a probe of a Service. A Service that no manifest defines only causes a warning, because a step
 // may create it.
 func (c *checker) checkService(t *Traffic) {
-	c.checkFrom(t)
+	c.checkProbeMachine(t)
 	target, err := ParseServiceRef(t.Service)
 	if err != nil {
-		c.wrong(&t.Service, "service: %v", err)
+		c.errorf(&t.Service, "service: %v", err)
 		return
 	}
 	names := []string{"kubernetes"}
-	for i, service := range append(slices.Clone(c.services), c.later...) {
+	for i, service := range append(slices.Clone(c.services), c.stepServices...) {
 		namespace := service.Namespace
 		if namespace == "" {
 			namespace = metav1.NamespaceDefault
 		}
 		if namespace == target.Namespace && service.Name == target.Name {
 			if err := target.CheckReachable(service); err != nil && i < len(c.services) {
-				c.wrong(&t.Service, "service: %v", err)
+				c.errorf(&t.Service, "service: %v", err)
 			}
 			return
 		}
@@ -167,7 +167,7 @@ func (c *checker) checkService(t *Traffic) {
 	if target.String() == "kube-system/kube-dns" && (c.Spec.Addons || slices.ContainsFunc(c.Steps, installsAddons)) {
 		return
 	}
-	if at := c.Place(&t.Service); target.String() != "default/kubernetes" {
+	if at := c.NodeOf(&t.Service); target.String() != "default/kubernetes" {
 		c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: at.Line, Column: at.Column,
 			Message: fmt.Sprintf("service: no manifest defines %q%s: requests fail until it is created", t.Service,
 				source.Suggest(t.Service, names))})
@@ -179,7 +179,7 @@ func installsAddons(s Step) bool { return strings.Contains(s.Run, "phase addon")
 
 // checkProbeMachine verifies that a Service probe runs on a machine with kube-proxy. If the probe runs on the admin
 // machine, kube-proxy is enabled there.
-func (c *checker) checkFrom(t *Traffic) {
+func (c *checker) checkProbeMachine(t *Traffic) {
 	if t.From == spec.Admin {
 		c.Spec.AdminProxy = true
 		return
@@ -192,9 +192,9 @@ func (c *checker) checkFrom(t *Traffic) {
 	}
 	switch {
 	case len(nodes) == 0:
-		c.wrong(&t.Service, "service: requests to Services need a machine with kube-proxy; add a worker")
+		c.errorf(&t.Service, "service: requests to Services need a machine with kube-proxy; add a worker")
 	case t.From != "" && c.hasMachine(t.From) && !slices.Contains(nodes, t.From):
-		c.wrong(&t.From, "from: %s has no kube-proxy, which Services need; these machines do: %s", t.From, shortList(nodes))
+		c.errorf(&t.From, "from: %s has no kube-proxy, which Services need; these machines do: %s", t.From, shortList(nodes))
 	}
 }
 
@@ -220,7 +220,7 @@ func (s *Scenario) ProbeMachine(t *Traffic) string {
 }
 
 // EffectiveTimeout returns how long the probe waits for a response, applying the default if no timeout is set.
-func (t *Traffic) Within() time.Duration { return ptr.Deref(t.Timeout, trafficTimeout) }
+func (t *Traffic) EffectiveTimeout() time.Duration { return ptr.Deref(t.Timeout, defaultProbeTimeout) }
 
 // ChecksPods reports whether the probe measures pod replacement or scheduling rather than a single request.
 func (t *Traffic) ChecksPods() bool { return t.API == "repair" || t.API == "schedule" }
@@ -229,7 +229,7 @@ func (t *Traffic) ChecksPods() bool { return t.API == "repair" || t.API == "sche
 // pods take time to start.
 func (t *Traffic) LateAfter() time.Duration {
 	if t.ChecksPods() {
-		return ptr.Deref(t.Late, t.Within())
+		return ptr.Deref(t.Late, t.EffectiveTimeout())
 	}
-	return ptr.Deref(t.Late, trafficLate)
+	return ptr.Deref(t.Late, defaultProbeLateAfter)
 }

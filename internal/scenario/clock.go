@@ -8,7 +8,7 @@ import (
 
 // FormatClock formats a time since the start of the scenario as minutes and seconds, such as "1:50". Tenths of a second
 // are included if nonzero, as in "6:50.5".
-func Clock(t time.Duration) string {
+func FormatClock(t time.Duration) string {
 	sign := ""
 	if t < 0 {
 		sign, t = "-", -t
@@ -23,7 +23,7 @@ func Clock(t time.Duration) string {
 
 // ParseClock parses a time since the start of the scenario, written either as in reports ("7:12" or "1:06:50") or as a
 // Go duration. It returns false if the text is invalid.
-func ReadClock(text string) (time.Duration, bool) {
+func ParseClock(text string) (time.Duration, bool) {
 	if !strings.Contains(text, ":") {
 		d, err := time.ParseDuration(text)
 		return d, err == nil && d >= 0
@@ -41,7 +41,7 @@ func ReadClock(text string) (time.Duration, bool) {
 }
 
 // FormatDuration formats a duration without trailing zero units: "1m" rather than "1m0s".
-func Duration(d time.Duration) string {
+func FormatDuration(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {
 		text = strings.TrimSuffix(text, "0s")

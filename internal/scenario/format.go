@@ -24,7 +24,7 @@ type Scenario struct {
 	Seed      *uint64        `yaml:"seed" doc:"random seed; default 1"`
 	Duration  *time.Duration `yaml:"duration" doc:"virtual length; default: last step + 2m"`
 	Params    Params         `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
-	Vary      Vary           `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
+	Vary      VariedParams   `yaml:"vary" doc:"parameters of which the seed picks one value: {n: [1, 2]}"`
 	Try       []string       `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
 	Cluster   Cluster        `yaml:"cluster" doc:"the cluster to build"`
 	Manifests []string       `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths beside the scenario"`
@@ -38,7 +38,7 @@ type Scenario struct {
 	Task      string         `yaml:"task" doc:"for ksim drill: what the learner is told"`
 	Hints     []Hint         `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
 	TimeLimit *time.Duration `yaml:"timeLimit" doc:"for ksim drill: virtual time to solve it in; default 1h"`
-	Pass      *Share         `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
+	Pass      *Fraction      `yaml:"pass" doc:"for ksim drill: the share of the points that is enough; default 60%"`
 	Grade     []Grade        `yaml:"grade" doc:"for ksim drill: like expect, with points; judged from done to the end"`
 	Harm      []Grade        `yaml:"harm" doc:"the same, judged from the prompt to done: what costs points"`
 	Then      []Step         `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
@@ -47,7 +47,7 @@ type Scenario struct {
 
 	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
-	Spec   *spec.Cluster
+	Spec   *spec.ClusterSpec
 	Bundle []Manifest
 	// Warnings describes settings that are accepted but have no effect, such as flags that ksim does not model.
 	Warnings []source.Problem
@@ -55,17 +55,17 @@ type Scenario struct {
 	Remarks []string
 	// Dump is the state of the real cluster that this scenario copies, or nil for a newly built cluster.
 	Dump *dump.Dump
-	// ClientMessages holds the recorded client messages parsed from Clients.
+	// Messages holds the recorded client messages parsed from Clients.
 	Messages []*gateway.Message
 	// Text is the original text of the scenario file.
 	Text string
 
-	OpenEnded bool          // true for interactive sessions, whose end time is not known in advance
-	PromptAt  time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
-	beside    []string      // files that were read from the scenario's directory
-	origin    Source
-	set       []Param // --set values that override those in the file
-	seed      *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed
+	OpenEnded       bool          // true for interactive sessions, whose end time is not known in advance
+	PromptAt        time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
+	referencedFiles []string      // files that were read from the scenario's directory
+	origin          Source
+	overrides       []Param // --set values that override those in the file
+	varySeed        *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed
 }
 
 // Manifest is a named piece of Kubernetes YAML, which may contain several documents.
@@ -96,24 +96,24 @@ type Cluster struct {
 	Network       Network       `yaml:"network" doc:"the network between all machines"`
 	Disk          Disk          `yaml:"disk" doc:"the disks of all machines"`
 	Load          Load          `yaml:"load" doc:"the writes to etcd of a larger or busier cluster"`
-	Clock         Instant       `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
+	Clock         Timestamp     `yaml:"clock" doc:"what clocks show at the start, as 2026-03-14T09:02:00Z"`
 	Age           time.Duration `yaml:"certificateAge" doc:"how old the certificates are at first; they last 8760h"`
 	StartLimit    *int          `yaml:"startLimitBurst" doc:"how often systemd starts a service within 10s; default 5"`
 	Flags         Flags         `yaml:"flags" doc:"flags by component, real names"`
 }
 
 // Timestamp is a date and time, written in RFC 3339 format in a scenario file.
-type Instant struct{ time.Time }
+type Timestamp struct{ time.Time }
 
 // Machines specifies control plane or etcd machines, either as a count or as an explicit list.
 type Machines struct {
 	Given bool
 	Count int
-	List  []Place
+	List  []MachineEntry
 }
 
 // MachineEntry gives the name and zone of one control plane or etcd machine.
-type Place struct {
+type MachineEntry struct {
 	Name string `yaml:"name" must:"be there" doc:"name of the machine"`
 	Zone string `yaml:"zone" doc:"its zone; default: in turn"`
 }
@@ -151,7 +151,7 @@ type LoadBalancer struct {
 	Kind        string         `yaml:"kind" oneof:"haproxy|kube-vip|keepalived|per-node|dns|aws|azure|gcp" doc:"its kind"`
 	On          string         `yaml:"on" oneof:"machines|control-planes" doc:"where it runs; the default depends on kind"`
 	Script      *CheckScript   `yaml:"script" doc:"keepalived: how its check script is run"`
-	Lease       *Lease         `yaml:"lease" doc:"kube-vip: the times of its leader election"`
+	Lease       *KubeVIPLease  `yaml:"lease" doc:"kube-vip: the times of its leader election"`
 	Balance     bool           `yaml:"balance" doc:"kube-vip: spread connections over all API servers (lb_enable)"`
 	Check       string         `yaml:"check" oneof:"/healthz|/readyz|/livez|tcp" doc:"health check; default by kind"`
 	Inter       *time.Duration `yaml:"inter" doc:"time between checks; default by kind, for haproxy 2s"`
@@ -178,7 +178,7 @@ type CheckScript struct {
 }
 
 // KubeVIPLease holds the timing settings of kube-vip's leader election.
-type Lease struct {
+type KubeVIPLease struct {
 	Duration      *time.Duration `yaml:"duration" doc:"how long the others wait for a renewal; default 15s"`
 	RenewDeadline *time.Duration `yaml:"renewDeadline" doc:"how long the holder tries to renew; default 10s"`
 	RetryPeriod   *time.Duration `yaml:"retryPeriod" doc:"time between tries; default 2s"`
@@ -190,11 +190,11 @@ type Network struct {
 	Jitter       *time.Duration `yaml:"jitter" doc:"added at random; default 200us"`
 	BetweenZones Delay          `yaml:"betweenZones" doc:"the same between zones, instead of latency; default 1ms"`
 	P99          *time.Duration `yaml:"p99" doc:"a long tail: one message in a hundred takes longer than this"`
-	Loss         Share          `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
+	Loss         Fraction       `yaml:"loss" doc:"share of packets lost, as 0.01 or 1%"`
 }
 
 // Fraction is a proportion in parts per million. In a file it is written as 0.01 or 1%.
-type Share int64
+type Fraction int64
 
 // Disk holds the fsync latency settings that apply to every machine's disk.
 type Disk struct {
@@ -247,7 +247,7 @@ type Step struct {
 	Timeout    *time.Duration `yaml:"timeout" doc:"how long when waits at most; default 10m"`
 	Run        string         `yaml:"run" must:"be there" doc:"commands, one or several lines"`
 	On         string         `yaml:"on" doc:"the machine where it runs; default admin, or the machine of an open ssh"`
-	Exit       Exit           `yaml:"exit" doc:"expected exit status, or any; default 0"`
+	Exit       ExpectedExit   `yaml:"exit" doc:"expected exit status, or any; default 0"`
 	Output     string         `yaml:"output" doc:"a regular expression that must match in stdout+stderr; ^ $: line ends"`
 	Background bool           `yaml:"background" doc:"true: do not wait for it"`
 	Interrupt  *time.Duration `yaml:"interrupt" doc:"Ctrl-C after that time, if it has not ended"`
@@ -263,7 +263,7 @@ type Note struct {
 }
 
 // ExpectedExit is the exit status that a step must return, unless Any is set.
-type Exit struct {
+type ExpectedExit struct {
 	Any    bool
 	Status int
 }
@@ -273,7 +273,7 @@ type Condition string
 
 // ChoiceCondition is the condition that holds if a question's choice is correct. It is empty if the cluster's state
 // cannot confirm the choice.
-type Claim struct{ Condition }
+type ChoiceCondition struct{ Condition }
 
 // Window is a time interval, measured from the start of the scenario.
 type Window struct{ From, To time.Duration }
@@ -309,7 +309,7 @@ type Solution struct {
 // Hint is a tip that a learner can request during a drill.
 type Hint struct {
 	When Condition `yaml:"when" doc:"it is given only if this holds"`
-	Say  string    `yaml:"say" must:"be there" doc:"the hint"`
+	Text string    `yaml:"say" must:"be there" doc:"the hint"`
 }
 
 // Question is a quiz question that "ksim learn" asks before a step runs.
@@ -320,8 +320,8 @@ type Question struct {
 	Answer  *int     `yaml:"answer" doc:"the right choice, from 1"`
 	Shown   string   `yaml:"shown" doc:"the expectation that shows in a run that this answer is right"`
 	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
-	At    *time.Duration `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
-	Holds []Claim        `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
+	At    *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
+	Holds []ChoiceCondition `yaml:"holds" doc:"for each choice, what is true then if it is right; ~: nothing then can tell"`
 	// Times is used by questions that ask when something happens. The correct choice must be the one closest to the time
 	// at which the Shown expectation is met.
 	Times []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`

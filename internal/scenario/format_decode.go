@@ -33,12 +33,12 @@ func (m *Machines) DecodeNode(d *source.Decoder, n *source.Node) {
 		m.Given, m.Count = true, len(m.List)
 		return
 	}
-	m.Count, m.Given = readCount(d, n, maxMembers, "{name, zone}")
+	m.Count, m.Given = decodeCount(d, n, maxMembers, "{name, zone}")
 }
 
 // Schema returns the JSON Schema of a control plane or etcd machine list.
 func (m *Machines) Schema() map[string]any {
-	return countOrList(maxMembers, reflect.TypeFor[[]Place]())
+	return countOrList(maxMembers, reflect.TypeFor[[]MachineEntry]())
 }
 
 // DecodeNode decodes Workers from either a count or a list of workers.
@@ -48,7 +48,7 @@ func (w *Workers) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Decode(n, &w.List)
 		return
 	}
-	w.Count, w.Given = readCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
+	w.Count, w.Given = decodeCount(d, n, maxWorkers, "{name, zone, cpu, memory, pods, labels, taints}")
 }
 
 // Schema returns the JSON Schema of the "workers" field.
@@ -58,7 +58,7 @@ func (w *Workers) Schema() map[string]any {
 
 // decodeCount decodes a machine count between 0 and most. Its error message also mentions the alternative list form,
 // whose entries item describes.
-func readCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
+func decodeCount(d *source.Decoder, n *source.Node, most int, item string) (count int, ok bool) {
 	count, err := strconv.Atoi(n.Text)
 	if n.Kind != source.Scalar || err != nil {
 		d.Problems.At(n, "%s: %s, want a number, or a list of %s", d.Key(), n.Describe(), item)
@@ -94,7 +94,7 @@ func (q *Quantity) Schema() map[string]any {
 }
 
 // DecodeNode decodes an RFC 3339 timestamp.
-func (i *Instant) DecodeNode(d *source.Decoder, n *source.Node) {
+func (i *Timestamp) DecodeNode(d *source.Decoder, n *source.Node) {
 	const earliest, latest = 2000, 2200 // A heuristic: these years keep certificate dates and Unix times in range.
 	var err error
 	if i.Time, err = time.Parse(time.RFC3339, n.Text); n.Kind != source.Scalar || err != nil || i.Year() < earliest ||
@@ -105,7 +105,7 @@ func (i *Instant) DecodeNode(d *source.Decoder, n *source.Node) {
 }
 
 // Schema returns the JSON Schema of a Timestamp.
-func (i *Instant) Schema() map[string]any {
+func (i *Timestamp) Schema() map[string]any {
 	return source.OrParameter(map[string]any{"type": "string", "format": "date-time"})
 }
 
@@ -119,16 +119,18 @@ func (s *Scalar) DecodeNode(d *source.Decoder, n *source.Node) {
 func (s *Scalar) Schema() map[string]any { return scalarSchema() }
 
 // DecodeNode decodes a CEL condition. A YAML null (~) leaves the condition empty.
-func (c *Claim) DecodeNode(d *source.Decoder, n *source.Node) {
+func (c *ChoiceCondition) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.Null {
 		d.Decode(n, &c.Condition)
 	}
 }
 
 // Schema returns the JSON Schema of a ChoiceCondition.
-func (c *Claim) Schema() map[string]any { return map[string]any{"type": []string{"string", "null"}} }
+func (c *ChoiceCondition) Schema() map[string]any {
+	return map[string]any{"type": []string{"string", "null"}}
+}
 
-var taintForm = regexp.MustCompile(`^([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)$`)
+var taintPattern = regexp.MustCompile(`^([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)$`)
 
 // DecodeNode decodes a taint from either "key=value:Effect" or a {key, value, effect} map.
 func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
@@ -151,7 +153,7 @@ func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 		}
 		text = parts["key"] + "=" + parts["value"] + ":" + parts["effect"]
 	}
-	m := taintForm.FindStringSubmatch(text)
+	m := taintPattern.FindStringSubmatch(text)
 	if m == nil {
 		d.Problems.At(n, "taints: %s, %s", n.Describe(), wanted)
 		return
@@ -185,21 +187,23 @@ func (b *LoadBalancer) Schema() map[string]any {
 }
 
 // DecodeNode decodes a fraction written as a decimal (0.01) or a percentage (1%).
-func (s *Share) DecodeNode(d *source.Decoder, n *source.Node) {
+func (s *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	millionths, err := shell.ParseShare(n.Text)
 	if n.Kind != source.Scalar || err != nil {
 		d.Problems.At(n, "%s: %s, want a share as 0.01 or 1%%", d.Key(), n.Describe())
 		return
 	}
-	*s = Share(millionths)
+	*s = Fraction(millionths)
 }
 
 // Schema returns the JSON Schema of a Fraction.
-func (s *Share) Schema() map[string]any { return map[string]any{"type": []string{"string", "number"}} }
+func (s *Fraction) Schema() map[string]any {
+	return map[string]any{"type": []string{"string", "number"}}
+}
 
 // DecodeNode decodes component flags from a {component: {flag: value}} map.
 func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.Want(n, source.Map, "flags", "a map of components, each with a map of flags") {
+	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "flags", "a map of components, each with a map of flags") {
 		return
 	}
 	*f = Flags{}
@@ -207,7 +211,7 @@ func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
 		if pair.Value.Kind == source.Null {
 			continue
 		}
-		if !d.Want(pair.Value, source.Map, pair.Key.Text, "a map of flags, without dashes") {
+		if !d.ExpectKind(pair.Value, source.Map, pair.Key.Text, "a map of flags, without dashes") {
 			continue
 		}
 		for _, flag := range pair.Value.Pairs {
@@ -231,8 +235,8 @@ func (f *Flags) Schema() map[string]any {
 func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Map {
 		d.Decode(n, (*hintFields)(h))
-	} else if d.Want(n, source.Scalar, "hints", "text, or {when, say}") {
-		h.Say = n.Text
+	} else if d.ExpectKind(n, source.Scalar, "hints", "text, or {when, say}") {
+		h.Text = n.Text
 	}
 }
 
@@ -270,7 +274,7 @@ func (f *FileText) Schema() map[string]any {
 }
 
 // DecodeNode decodes an exit status from 0 to 255, or the word "any".
-func (e *Exit) DecodeNode(d *source.Decoder, n *source.Node) {
+func (e *ExpectedExit) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind == source.Scalar && n.Text == "any" {
 		e.Any = true
 		return
@@ -284,7 +288,7 @@ func (e *Exit) DecodeNode(d *source.Decoder, n *source.Node) {
 }
 
 // Schema returns the JSON Schema of a step's "exit" field.
-func (e *Exit) Schema() map[string]any {
+func (e *ExpectedExit) Schema() map[string]any {
 	return source.OrParameter(map[string]any{"type": "integer", "minimum": 0, "maximum": 255},
 		map[string]any{"const": "any"})
 }
@@ -312,7 +316,7 @@ func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
 	from, ok := d.ReadDuration(n.Items[0], "between")
 	to, also := d.ReadDuration(n.Items[1], "between")
 	if ok && also && from > to {
-		d.Problems.At(n, "between: %s is after %s; the earlier time comes first", Duration(from), Duration(to))
+		d.Problems.At(n, "between: %s is after %s; the earlier time comes first", FormatDuration(from), FormatDuration(to))
 	}
 	*w = Window{from, to}
 }

@@ -10,7 +10,7 @@ import (
 
 // A small file can exhaust any computer through exponentially expanding parameters, deep nesting or nested loops. Each
 // such file must be rejected during parsing, before it consumes much time or memory.
-func TestFilesThatAskForTooMuchAreRefused(t *testing.T) {
+func TestResourceExhaustingFilesAreRejected(t *testing.T) {
 	many := func(n int, s string) string { return strings.Repeat(s, n) }
 	step := "steps: [{at: 1s, run: '%s'}]"
 	loops := "true"
@@ -35,7 +35,7 @@ func TestFilesThatAskForTooMuchAreRefused(t *testing.T) {
 	}
 }
 
-func TestAWorkloadWithTooManyPodsIsRefusedWithItsPlace(t *testing.T) {
+func TestOversizedWorkloadIsRejectedWithPosition(t *testing.T) {
 	const (
 		template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: nginx}]}}"
 		replicas = "{replicas: 999999999, selector: {matchLabels: {a: b}}, " + template + "}"

@@ -25,14 +25,14 @@ func (s *Scenario) ManifestObjects() []ObjectRef {
 	}
 	for _, m := range s.Bundle {
 		for _, document := range DocumentSeparator.Split(m.Text, -1) {
-			names = append(names, namesIn(release, []byte(document))...)
+			names = append(names, objectRefsIn(release, []byte(document))...)
 		}
 	}
 	return names
 }
 
 // objectRefsIn returns a reference to the object in a YAML document, or to each item if the document is a List.
-func namesIn(release *api.Release, document []byte) []ObjectRef {
+func objectRefsIn(release *api.Release, document []byte) []ObjectRef {
 	var head struct {
 		metav1.TypeMeta `json:",inline"`
 		Metadata        metav1.ObjectMeta `json:"metadata"`
@@ -44,9 +44,9 @@ func namesIn(release *api.Release, document []byte) []ObjectRef {
 	if head.Items != nil {
 		var names []ObjectRef
 		for _, item := range head.Items {
-			api.NameItem(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
+			api.SetItemKind(map[string]any{"kind": head.Kind, "apiVersion": head.APIVersion}, item)
 			text, _ := json.Marshal(item) // cannot fail: the item was decoded from YAML
-			names = append(names, namesIn(release, text)...)
+			names = append(names, objectRefsIn(release, text)...)
 		}
 		return names
 	}

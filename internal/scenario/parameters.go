@@ -11,11 +11,11 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-var paramName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
+var paramNamePattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
 // DecodeNode decodes parameters from a {name: value} map. A value may be a string, number, boolean, list or map.
 func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.Want(n, source.Map, "params", "a map of names and values") {
+	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "params", "a map of names and values") {
 		return
 	}
 	for _, pair := range n.Pairs {
@@ -28,25 +28,25 @@ func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
 func (p *Params) Schema() map[string]any { return map[string]any{"type": "object"} }
 
 func checkParamName(d *source.Decoder, key *source.Node, section string) {
-	if !paramName.MatchString(key.Text) {
+	if !paramNamePattern.MatchString(key.Text) {
 		d.Problems.At(key, "%s: %q is not a name; allowed are letters, digits, - and _, a letter first", section, key.Text)
 	}
 }
 
 // DecodeNode decodes the "vary" section from a {name: [value, value]} map.
-func (v *Vary) DecodeNode(d *source.Decoder, n *source.Node) {
-	if n.Kind == source.Null || !d.Want(n, source.Map, "vary", "a map of names, each with a list of values") {
+func (v *VariedParams) DecodeNode(d *source.Decoder, n *source.Node) {
+	if n.Kind == source.Null || !d.ExpectKind(n, source.Map, "vary", "a map of names, each with a list of values") {
 		return
 	}
 	for _, pair := range n.Pairs {
 		checkParamName(d, pair.Key, "vary")
-		if !d.Want(pair.Value, source.List, pair.Key.Text, "a list of values, of which the seed picks one") {
+		if !d.ExpectKind(pair.Value, source.List, pair.Key.Text, "a list of values, of which the seed picks one") {
 			continue
 		}
-		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVaried {
-			d.Problems.At(pair.Value, "%s: %d values, want 1 to %d", pair.Key.Text, len(pair.Value.Items), maxVaried)
+		if len(pair.Value.Items) == 0 || len(pair.Value.Items) > maxVariedValues {
+			d.Problems.At(pair.Value, "%s: %d values, want 1 to %d", pair.Key.Text, len(pair.Value.Items), maxVariedValues)
 		}
-		of := Varied{Name: pair.Key.Text}
+		of := VariedParam{Name: pair.Key.Text}
 		for _, item := range pair.Value.Items {
 			of.Values = append(of.Values, source.ReadValue(item).Text)
 		}
@@ -55,29 +55,29 @@ func (v *Vary) DecodeNode(d *source.Decoder, n *source.Node) {
 }
 
 // Schema returns the JSON Schema of the "vary" section.
-func (v *Vary) Schema() map[string]any {
+func (v *VariedParams) Schema() map[string]any {
 	return map[string]any{"type": "object", "additionalProperties": map[string]any{"type": "array", "minItems": 1,
-		"maxItems": maxVaried}}
+		"maxItems": maxVariedValues}}
 }
 
 // VariedParams lists, in file order, the parameters whose values are selected by the seed.
-type Vary []Varied
+type VariedParams []VariedParam
 
 // VariedParam is a parameter together with the values from which the seed selects one.
-type Varied struct {
+type VariedParam struct {
 	Name   string
 	Values []string
 }
 
 // maxVariedValues limits the number of values of a "vary" parameter. A heuristic: the scenario is validated once for
 // each value.
-const maxVaried = 20
+const maxVariedValues = 20
 
 // substituteParams replaces ${name} throughout the file with the values from "params" and "vary", and applies the
 // remaining --set overrides to the cluster section.
-func (c *checker) parameters(root *source.Node, seed *uint64) error {
-	values, names := map[string]source.Value{}, []string(nil)
-	value := func(name string) (source.Value, bool) {
+func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
+	values, names := map[string]source.ParamValue{}, []string(nil)
+	value := func(name string) (source.ParamValue, bool) {
 		v, ok := values[name]
 		return v, ok
 	}
@@ -85,14 +85,14 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 		c.Problems.At(n, "parameters make the file too large: they add more than %d bytes", limit)
 	}
 	strict := &source.Parameters{Value: value, TooLarge: tooLarge, Unknown: func(n *source.Node, at int, name string) {
-		c.Problems.Within(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), listed(names))
+		c.Problems.AtOffset(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), joinOrNone(names))
 	}}
 	lax := &source.Parameters{Value: value, TooLarge: tooLarge} // ignores unknown names, for sections where ${x} may have another meaning
 	given := func(key, node *source.Node) {
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ReadValue(node)
-		if i := slices.IndexFunc(c.set, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
-			v = source.ParseValue(c.set[i].Value, node)
+		if i := slices.IndexFunc(c.overrides, func(p Param) bool { return p.Name == key.Text }); i >= 0 {
+			v = source.ParseValue(c.overrides[i].Value, node)
 		}
 		if !slices.Contains(names, key.Text) {
 			names = append(names, key.Text)
@@ -105,7 +105,7 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 		}
 	}
 	if node := root.Get("vary"); node != nil {
-		turn := seedOf(root, seed) - 1 // consecutive seeds enumerate all combinations, starting with the first values
+		turn := effectiveSeed(root, seed) - 1 // consecutive seeds enumerate all combinations, starting with the first values
 		for _, p := range node.Pairs {
 			if n := uint64(len(p.Value.Items)); n > 0 {
 				given(p.Key, p.Value.Items[turn%n])
@@ -114,7 +114,7 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 		}
 	}
 	for _, name := range names {
-		c.values = append(c.values, Param{name, values[name].Text})
+		c.paramValues = append(c.paramValues, Param{name, values[name].Text})
 	}
 	for _, p := range root.Pairs {
 		switch p.Key.Text {
@@ -127,11 +127,11 @@ func (c *checker) parameters(root *source.Node, seed *uint64) error {
 			p.Value.Substitute(strict)
 		}
 	}
-	if len(c.set) == 0 {
+	if len(c.overrides) == 0 {
 		return nil
 	}
-	settings := slices.DeleteFunc(slices.Clone(c.set), func(p Param) bool { return slices.Contains(names, p.Name) })
-	editor := &clusterEditor{root: root, origin: c.origin, given: settings}
+	settings := slices.DeleteFunc(slices.Clone(c.overrides), func(p Param) bool { return slices.Contains(names, p.Name) })
+	editor := &clusterEditor{root: root, origin: c.origin, overrides: settings}
 	if err := editor.apply(names); err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func substituteSteps(steps *source.Node, strict, lax *source.Parameters) {
 }
 
 // effectiveSeed returns the given seed if it is non-nil, otherwise the file's seed, and otherwise 1.
-func seedOf(root *source.Node, seed *uint64) uint64 {
+func effectiveSeed(root *source.Node, seed *uint64) uint64 {
 	if seed != nil {
 		return *seed
 	}
@@ -177,36 +177,36 @@ func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 	if len(s.Vary) == 0 {
 		return s, nil
 	}
-	return parse(s.origin, s.set, &seed)
+	return parse(s.origin, s.overrides, &seed)
 }
 
 // Document returns the scenario's YAML tree with all parameters substituted and the "params" and "vary" sections
 // removed.
 func (s *Scenario) Document() *source.Node {
-	c := newChecker(s.origin, s.set)
+	c := newChecker(s.origin, s.overrides)
 	root := source.Parse(s.origin.Data, c.Problems)
-	if err := c.parameters(root, s.seed); err != nil {
+	if err := c.substituteParams(root, s.varySeed); err != nil {
 		panic(err) // cannot fail: the same input was parsed before
 	}
-	fillTopology(root)
+	expandTopology(root)
 	root.Pairs = slices.DeleteFunc(root.Pairs, func(p source.Pair) bool {
 		return p.Key.Text == "params" || p.Key.Text == "vary"
 	})
-	return root.Formed()
+	return root.ResolveAll()
 }
 
 // checkVaried validates the scenario with each value of each "vary" parameter, changing one parameter at a time.
 func (s *Scenario) checkVaried() error {
 	problems := &source.Problems{File: s.origin.Name}
 	for _, v := range s.Vary {
-		if slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == v.Name }) {
+		if slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == v.Name }) {
 			continue
 		}
 		for _, value := range v.Values {
 			if slices.Contains(s.Params, Param{v.Name, value}) {
 				continue
 			}
-			_, err := parse(s.origin, append(slices.Clone(s.set), Param{v.Name, value}), nil)
+			_, err := parse(s.origin, append(slices.Clone(s.overrides), Param{v.Name, value}), nil)
 			var wrong *source.Problems
 			if errors.As(err, &wrong) {
 				problems.Merge(wrong)
@@ -217,4 +217,4 @@ func (s *Scenario) checkVaried() error {
 }
 
 // DefaultSeed returns the seed that the scenario uses unless the caller specifies another.
-func (s *Scenario) OwnSeed() uint64 { return ptr.Deref(s.Seed, 1) }
+func (s *Scenario) DefaultSeed() uint64 { return ptr.Deref(s.Seed, 1) }

@@ -33,11 +33,11 @@ type Source struct {
 	Release string
 	// Prevalidated is true for a built-in file that tests have already validated. Parse then skips the expensive checks,
 	// unless parameters or the release are overridden.
-	Vetted bool
+	Prevalidated bool
 	// Builtin is true for a scenario from the built-in library.
 	Builtin bool
 	// Mode determines what happens to the title, the lesson and the expectations when settings are overridden.
-	Mode Mode
+	Mode OverrideMode
 }
 
 // Parse parses and validates a scenario, applying the overrides in set. An override names a scenario parameter, a
@@ -46,21 +46,23 @@ type Source struct {
 // error about an unknown override.
 func Parse(from Source, set ...Param) (*Scenario, error) {
 	s, err := parse(from, set, nil)
-	if err != nil || s.vetted() || s.mode() != AsWritten {
+	if err != nil || s.isPrevalidated() || s.mode() != AsWritten {
 		return s, err
 	}
 	return s, s.checkVaried()
 }
 
-func (s *Scenario) vetted() bool { return s.origin.Vetted && len(s.set) == 0 && s.origin.Release == "" }
+func (s *Scenario) isPrevalidated() bool {
+	return s.origin.Prevalidated && len(s.overrides) == 0 && s.origin.Release == ""
+}
 
 // parse implements Parse. seed selects the values of the "vary" parameters; nil means the scenario's own seed.
 func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
-	c, err := read(from, set, seed)
+	c, err := decodeSource(from, set, seed)
 	if err != nil {
 		return nil, err
 	}
-	c.Problems.Settle()
+	c.Problems.SuppressFollowUps()
 	if c.mode() == AsWritten {
 		c.check()
 		if err := c.Problems.Err(); err != nil {
@@ -69,7 +71,7 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 		c.warnOfChangedDrill()
 		return c.Scenario, nil
 	}
-	c.dropStatements()
+	c.stripForVariant()
 	c.check()
 	if err := c.Problems.Err(); err != nil {
 		return nil, c.variantError(err)
@@ -80,9 +82,9 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 
 // decodeSource substitutes parameters and decodes the file into a Scenario. Decoding problems are collected in the
 // returned checker; an error means that the file cannot be validated at all.
-func read(from Source, set []Param, seed *uint64) (*checker, error) {
+func decodeSource(from Source, set []Param, seed *uint64) (*checker, error) {
 	c := newChecker(from, set)
-	c.Text, c.seed = string(from.Data), seed
+	c.Text, c.varySeed = string(from.Data), seed
 	problems := c.Problems
 	root := source.Parse(from.Data, problems)
 	if root == nil {
@@ -105,15 +107,15 @@ func read(from Source, set []Param, seed *uint64) (*checker, error) {
 			"apiVersion: and kind:")
 		return nil, problems.Err()
 	}
-	if err := c.parameters(root, seed); err != nil {
+	if err := c.substituteParams(root, seed); err != nil {
 		return nil, err
 	}
-	fillTopology(root)
+	expandTopology(root)
 	if c.mode() != AsWritten {
 		sortSteps(root.Get("steps"))
 	}
 	c.Decode(root, c.Scenario)
-	c.Params = c.values
+	c.Params = c.paramValues
 	return c, nil
 }
 
@@ -121,28 +123,28 @@ func read(from Source, set []Param, seed *uint64) (*checker, error) {
 type checker struct {
 	*source.Decoder
 	*Scenario
-	values   []Param     // the effective values of all parameters
-	bundled  []ObjectRef // cached objects of the manifests; nil until first needed
-	language *condition.Language
-	machines []spec.Machine
-	notes    notes             // warnings about settings in manifests and files that have no effect
-	services []*corev1.Service // Services defined in the manifests
-	later    []*corev1.Service // Services defined in files that a step may apply
-	typed    []string          // scripts of the steps checked so far, which may define shell functions
-	end      time.Duration     // end time of the run; 0 if unknown
+	paramValues      []Param     // the effective values of all parameters
+	manifestObjects  []ObjectRef // cached objects of the manifests; nil until first needed
+	language         *condition.Language
+	machines         []spec.Machine
+	manifestWarnings warningSet        // warnings about settings in manifests and files that have no effect
+	services         []*corev1.Service // Services defined in the manifests
+	stepServices     []*corev1.Service // Services defined in files that a step may apply
+	stepScripts      []string          // scripts of the steps checked so far, which may define shell functions
+	end              time.Duration     // end time of the run; 0 if unknown
 }
 
 func newChecker(from Source, set []Param) *checker {
 	return &checker{Decoder: source.NewDecoder(&source.Problems{File: from.Name}),
-		Scenario: &Scenario{origin: from, set: set}}
+		Scenario: &Scenario{origin: from, overrides: set}}
 }
 
 // errorf reports an error at the file position of a decoded field, which is identified by a pointer to it.
-func (c *checker) wrong(field any, format string, args ...any) {
-	c.Problems.At(c.Place(field), format, args...)
+func (c *checker) errorf(field any, format string, args ...any) {
+	c.Problems.At(c.NodeOf(field), format, args...)
 }
 
-func listed(words []string) string {
+func joinOrNone(words []string) string {
 	if len(words) == 0 {
 		return "none"
 	}
@@ -150,47 +152,47 @@ func listed(words []string) string {
 }
 
 var (
-	scenarioName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
-	claimNumber  = regexp.MustCompile(`^C[0-9]{2,3}$`)
+	scenarioNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
+	claimNumberPattern  = regexp.MustCompile(`^C[0-9]{2,3}$`)
 )
 
 // ValidName reports whether name is a valid scenario name: lowercase letters, digits and dashes.
-func ValidName(name string) bool { return scenarioName.MatchString(name) }
+func ValidName(name string) bool { return scenarioNamePattern.MatchString(name) }
 
 func (c *checker) check() {
-	if place := c.Place(&c.Format); place != nil && c.Format != 1 && place.Text != "" {
-		c.wrong(&c.Format, "ksim: %s, this ksim reads format 1", c.Place(&c.Format).Text)
+	if place := c.NodeOf(&c.Format); place != nil && c.Format != 1 && place.Text != "" {
+		c.errorf(&c.Format, "ksim: %s, this ksim reads format 1", c.NodeOf(&c.Format).Text)
 	}
-	if c.Name != "" && !scenarioName.MatchString(c.Name) {
-		c.wrong(&c.Name, "name: %q; allowed are lower-case letters, digits and dashes", c.Name)
+	if c.Name != "" && !scenarioNamePattern.MatchString(c.Name) {
+		c.errorf(&c.Name, "name: %q; allowed are lower-case letters, digits and dashes", c.Name)
 	}
 	if strings.Contains(c.Title, "\n") {
-		c.wrong(&c.Title, "title: more than one line")
+		c.errorf(&c.Title, "title: more than one line")
 	}
 	for i := range c.Claims {
-		if !claimNumber.MatchString(c.Claims[i]) {
-			c.wrong(&c.Claims[i], "claims: %q, want a number as C01", c.Claims[i])
+		if !claimNumberPattern.MatchString(c.Claims[i]) {
+			c.errorf(&c.Claims[i], "claims: %q, want a number as C01", c.Claims[i])
 		}
 	}
-	if c.Duration != nil && *c.Duration == 0 && strings.HasPrefix(c.Place(c.Duration).Text, "0") {
-		c.wrong(c.Duration, "duration: 0, want more than 0")
+	if c.Duration != nil && *c.Duration == 0 && strings.HasPrefix(c.NodeOf(c.Duration).Text, "0") {
+		c.errorf(c.Duration, "duration: 0, want more than 0")
 	}
 	for i, change := range c.Try {
 		if name, _, found := strings.Cut(change, "="); !found || name == "" {
-			c.wrong(&c.Try[i], "try: %q, want NAME=VALUE, as --set takes it", change)
+			c.errorf(&c.Try[i], "try: %q, want NAME=VALUE, as --set takes it", change)
 		}
 	}
-	c.checkLength("duration", c.Duration)
+	c.checkMaxDuration("duration", c.Duration)
 	c.checkCluster()
 	c.machines = c.Spec.Machines()
 	c.checkManifests()
 	c.checkFiles()
-	c.Warnings = append(c.Warnings, c.notes.warnings()...)
+	c.Warnings = append(c.Warnings, c.manifestWarnings.warnings()...)
 	c.checkTraffic()
 	c.checkSteps()
 	c.checkClients()
 	c.checkExpectations()
-	if !c.vetted() {
+	if !c.isPrevalidated() {
 		c.checkQuestions()
 	}
 	c.checkDrill()
@@ -200,7 +202,7 @@ func (c *checker) check() {
 func (s *Scenario) Sealed() bool { return s.origin.Sealed }
 
 // ProblemAt returns a Problem positioned at a path in the scenario file, such as expect[2].name.
-func (s *Scenario) Problem(path, format string, args ...any) source.Problem {
+func (s *Scenario) ProblemAt(path, format string, args ...any) source.Problem {
 	problem := source.Problem{File: s.origin.Name, Line: 1, Column: 1, Message: fmt.Sprintf(format, args...)}
 	if n := source.Parse(s.origin.Data, &source.Problems{}).Find(path); n != nil {
 		problem.Line, problem.Column = n.Line, n.Column
@@ -232,22 +234,22 @@ func (s *Scenario) isNode(m spec.Machine) bool {
 }
 
 // checkUnique reports an error if name is already in seen, and then adds it.
-func (c *checker) unique(seen map[string]bool, name *string, what string) {
+func (c *checker) checkUnique(seen map[string]bool, name *string, what string) {
 	if *name == "" {
 		return
 	}
 	if seen[*name] {
-		c.wrong(name, "%s %q: the name is taken; each needs one of its own", what, *name)
+		c.errorf(name, "%s %q: the name is taken; each needs one of its own", what, *name)
 	}
 	seen[*name] = true
 }
 
 // checkMachineName reports an error if a non-empty name does not refer to a machine in the cluster.
-func (c *checker) machine(name *string, what string) {
+func (c *checker) checkMachineName(name *string, what string) {
 	names := c.machineNames()
 	unread := c.Cluster.isCopy() && c.Dump == nil // the failure to read the cluster dump has already been reported
 	if *name != "" && !slices.Contains(names, *name) && !unread {
-		c.wrong(name, "%s: no machine %q%s; there are: %s", what, *name, source.Suggest(*name, names), shortList(names))
+		c.errorf(name, "%s: no machine %q%s; there are: %s", what, *name, source.Suggest(*name, names), shortList(names))
 	}
 }
 
@@ -260,24 +262,24 @@ func shortList(words []string) string {
 
 // warn reports a likely mistake that is nevertheless accepted, at the given offset in a field's text.
 func (c *checker) warn(field any, offset int, format string, args ...any) {
-	line, column := c.Place(field).Place(offset)
+	line, column := c.NodeOf(field).Position(offset)
 	c.Warnings = append(c.Warnings, source.Problem{File: c.origin.Name, Line: line, Column: column,
 		Message: fmt.Sprintf(format, args...)})
 }
 
 // lookupWorkload reports whether a manifest, a step or a file on a machine may create the named workload. If not, hint
 // suggests a similar name.
-func (c *checker) workload(name string) (hint string, known bool) {
+func (c *checker) lookupWorkload(name string) (hint string, known bool) {
 	namespace, plain, found := strings.Cut(name, "/")
 	if !found {
 		namespace, plain = "default", name
 	}
 	var near []string
-	if c.bundled == nil {
-		c.bundled = c.ManifestObjects()
+	if c.manifestObjects == nil {
+		c.manifestObjects = c.ManifestObjects()
 	}
-	for _, o := range c.bundled {
-		if comesUp(o.Resource.Plural, "", "") == "" {
+	for _, o := range c.manifestObjects {
+		if readyCondition(o.Resource.Plural, "", "") == "" {
 			continue
 		}
 		if o.Name == plain && o.Namespace == namespace {
@@ -312,7 +314,7 @@ func (c *checker) workload(name string) (hint string, known bool) {
 // checkCondition compiles a condition and reports any errors with their positions. It returns nil if the condition is
 // empty, invalid or prevalidated.
 func (c *checker) checkCondition(text *Condition) *condition.Condition {
-	if *text == "" || c.vetted() {
+	if *text == "" || c.isPrevalidated() {
 		return nil
 	}
 	if c.language == nil {
@@ -320,13 +322,13 @@ func (c *checker) checkCondition(text *Condition) *condition.Condition {
 	}
 	cond, issues := c.language.Compile(string(*text))
 	for _, issue := range issues {
-		c.Problems.Within(c.Place(text), issue.Offset, "%s", issue.Message)
+		c.Problems.AtOffset(c.NodeOf(text), issue.Offset, "%s", issue.Message)
 	}
 	if cond == nil {
 		return nil
 	}
 	for _, workload := range cond.Workloads {
-		if hint, known := c.workload(workload.Name); !known {
+		if hint, known := c.lookupWorkload(workload.Name); !known {
 			c.warn(text, workload.Offset, "podsOf(%q): no workload of that name%s", workload.Name, hint)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBuiltinScenariosHaveNoMistakes(t *testing.T) {
+func TestBuiltinScenariosAreValid(t *testing.T) {
 	for _, name := range Builtins() {
 		from, err := Builtin(name)
 		require.NoError(t, err)
@@ -28,16 +28,16 @@ func TestStepMayCallAFunctionOfAnEarlierStep(t *testing.T) {
 }
 
 // The checks that Parse skips for a prevalidated file must neither find errors nor change the parsed scenario.
-func TestBuiltinsAreTheSameWhenTheyAreTakenAsVetted(t *testing.T) {
+func TestPrevalidatedBuiltinsParseIdentically(t *testing.T) {
 	for _, name := range Builtins() {
 		from, err := Builtin(name)
 		require.NoError(t, err)
 		checked, err := Parse(from)
 		require.NoError(t, err)
-		from.Vetted = true
+		from.Prevalidated = true
 		vetted, err := Parse(from)
 		require.NoError(t, err)
-		vetted.origin.Vetted = false
+		vetted.origin.Prevalidated = false
 		require.Equal(t, checked, vetted, name)
 	}
 }

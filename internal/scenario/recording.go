@@ -7,6 +7,6 @@ import (
 	"ksim/sim/gateway"
 )
 
-func readRecording(text string, of *spec.Cluster) ([]*gateway.Message, error) {
+func readRecording(text string, of *spec.ClusterSpec) ([]*gateway.Message, error) {
 	return gateway.ReadRecording(text, gateway.PortsOf(of))
 }

@@ -7,6 +7,6 @@ import (
 	"ksim/sim/gateway"
 )
 
-func readRecording(string, *spec.Cluster) ([]*gateway.Message, error) {
+func readRecording(string, *spec.ClusterSpec) ([]*gateway.Message, error) {
 	return nil, errors.New("a browser cannot replay real clients; use the command ksim run")
 }

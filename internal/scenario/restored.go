@@ -21,13 +21,13 @@ import (
 // Nodes or scheduled Pods), the scenario copies that cluster and applies the files that did not come from an API
 // server. Otherwise all files are applied to a new cluster. each is passed on as dump.Options.Each.
 func FromObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
-	if !slices.ContainsFunc(files, func(f Source) bool { return dump.IsState(f.Data) }) {
+	if !slices.ContainsFunc(files, func(f Source) bool { return dump.IsClusterState(f.Data) }) {
 		return FromManifests(files, set...)
 	}
 	var state []dump.File
 	var wanted []Source
 	for _, f := range files {
-		if dump.IsStored(f.Data) {
+		if dump.IsFromAPIServer(f.Data) {
 			state = append(state, dump.File{Name: f.Name, Data: f.Data})
 		} else {
 			wanted = append(wanted, f)
@@ -65,10 +65,10 @@ func (in *Cluster) dumpOptions() dump.Options {
 
 // checkDump loads the copied cluster's objects as the initial state of the cluster. It reports whether the machines
 // also come from the copy.
-func (c *checker) checkDump(in *Cluster, s *spec.Cluster) (machines bool) {
-	place, key := c.Place(&in.Dump), "dump"
+func (c *checker) checkDump(in *Cluster, s *spec.ClusterSpec) (machines bool) {
+	place, key := c.NodeOf(&in.Dump), "dump"
 	if in.From != "" {
-		place, key = c.Place(&in.From), "from"
+		place, key = c.NodeOf(&in.From), "from"
 	}
 	d := c.origin.Dump
 	if d == nil {
@@ -108,7 +108,7 @@ func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Du
 	var files []dump.File
 	complete := true
 	read := func(name *string) {
-		data, ok := c.readBeside(c.Place(name), *name)
+		data, ok := c.readReferencedFile(c.NodeOf(name), *name)
 		files, complete = append(files, dump.File{Name: *name, Data: data}), complete && ok
 	}
 	if in.From != "" {
@@ -175,17 +175,17 @@ func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error)
 		names = append(names, filepath.Base(f.Name))
 	}
 	first := names[0]
-	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(strings.TrimSuffix(first, path.Ext(first))), "-"), "-")
+	name := strings.Trim(invalidNameChars.ReplaceAllString(strings.ToLower(strings.TrimSuffix(first, path.Ext(first))), "-"), "-")
 	for _, p := range set {
 		if p.Name != "add" {
 			continue
 		}
 		var err error
-		if d, err = d.With(p.Value); err != nil {
+		if d, err = d.WithAddedNodes(p.Value); err != nil {
 			return nil, fmt.Errorf("add: %w", err)
 		}
 	}
-	happens, set, err := happening(d, set)
+	happens, set, err := disruptionYAML(d, set)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func FromDump(d *dump.Dump, manifests []Source, set ...Param) (*Scenario, error)
 		resource := api.ResourceOf(w)
 		fmt.Fprintf(&text, "  - %s\n", asJSON(map[string]string{
 			"name":    fmt.Sprintf("%s %s is up", strings.ToLower(resource.GVK.Kind), api.KeyOf(w)),
-			"finally": comesUp(resource.Plural, w.GetNamespace(), w.GetName())}))
+			"finally": readyCondition(resource.Plural, w.GetNamespace(), w.GetName())}))
 	}
 	return Parse(Source{Name: first, Data: []byte(text.String()), Manifests: manifests, Dump: d}, set...)
 }
@@ -213,14 +213,14 @@ func asJSON(value any) string {
 }
 
 // DisruptionTime is the scenario time at which FromDump scenarios lose or drain machines.
-const LostAt = time.Minute
+const DisruptionTime = time.Minute
 
 // drainReportMargin extends a run past the observation period, so that a drain that timed out can report its error.
-const lookLonger = 10 * time.Second
+const drainReportMargin = 10 * time.Second
 
 // disruptionYAML returns the params, duration and steps sections of a FromDump scenario, and the parameters that it did
 // not consume.
-func happening(d *dump.Dump, set []Param) (text string, left []Param, err error) {
+func disruptionYAML(d *dump.Dump, set []Param) (text string, left []Param, err error) {
 	values := map[string]string{"lose": "", "drain": "", "add": "", "for": "10m"}
 	for _, p := range set {
 		if _, own := values[p.Name]; own {
@@ -259,7 +259,7 @@ func happening(d *dump.Dump, set []Param) (text string, left []Param, err error)
 	if err != nil || length <= 0 {
 		return "", nil, fmt.Errorf("for: %q, want a length of time, as 10m", values["for"])
 	}
-	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", LostAt+length+lookLonger, asJSON(steps)), left, nil
+	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", DisruptionTime+length+drainReportMargin, asJSON(steps)), left, nil
 }
 
 // BootLeadTimes lists how long before the scenario's start time the machines are powered on. The first value that gives

@@ -21,10 +21,10 @@ import (
 
 // clusterEditor applies --set overrides to the cluster section of a YAML tree before it is decoded and validated.
 type clusterEditor struct {
-	root    *source.Node
-	origin  Source
-	given   []Param  // the user's --set values, excluding scenario parameters
-	remarks []string // messages about other settings that were adjusted as a consequence
+	root      *source.Node
+	origin    Source
+	overrides []Param  // the user's --set values, excluding scenario parameters
+	remarks   []string // messages about other settings that were adjusted as a consequence
 
 	current  Param            // the named setting that is being applied
 	assigned map[string]Param // for each path in the cluster section, the assigned value and the override that assigned it
@@ -39,7 +39,7 @@ const durationSetting = "duration"
 func (e *clusterEditor) apply(params []string) error {
 	var fields, named []Param
 	e.assigned = map[string]Param{}
-	for _, s := range e.given {
+	for _, s := range e.overrides {
 		switch {
 		case s.Name == durationSetting:
 			e.root.Put([]string{durationSetting}, s.Value)
@@ -54,7 +54,7 @@ func (e *clusterEditor) apply(params []string) error {
 		}
 	}
 	setFields(e.root, fields)
-	fillTopology(e.root)
+	expandTopology(e.root)
 	e.adaptTopology()
 	e.adaptAddons()
 	if e.origin.Builtin {
@@ -72,9 +72,9 @@ func (e *clusterEditor) apply(params []string) error {
 
 // get returns the YAML node at a path in the cluster section, or nil.
 func (e *clusterEditor) get(path ...string) *source.Node {
-	node := e.root.Get("cluster").Meant()
+	node := e.root.Get("cluster").Resolved()
 	for _, key := range path {
-		node = node.Get(key).Meant()
+		node = node.Get(key).Resolved()
 	}
 	return node
 }
@@ -105,8 +105,8 @@ func (e *clusterEditor) assign(value string, path ...string) {
 }
 
 // isOverridden reports whether the user passed --set for the given name.
-func (e *clusterEditor) isGiven(name string) bool {
-	return slices.ContainsFunc(e.given, func(p Param) bool { return p.Name == name })
+func (e *clusterEditor) isOverridden(name string) bool {
+	return slices.ContainsFunc(e.overrides, func(p Param) bool { return p.Name == name })
 }
 
 func (e *clusterEditor) remark(format string, args ...any) {
@@ -135,7 +135,7 @@ func (e *clusterEditor) controlPlanes() int {
 		count, _ := strconv.Atoi(node.Text) // an invalid number is reported when the section is decoded
 		return count
 	case topology == spec.Stacked, topology == spec.External, e.get("etcd") != nil:
-		return defaultHA
+		return defaultHAReplicas
 	}
 	return 1
 }
@@ -144,23 +144,23 @@ func (e *clusterEditor) controlPlanes() int {
 func (e *clusterEditor) adaptTopology() {
 	topology := spec.Topology(e.text("topology"))
 	switch {
-	case e.isGiven("topology"):
+	case e.isOverridden("topology"):
 		if topology != spec.Stacked {
 			return
 		}
-		if !e.isGiven("etcd") {
+		if !e.isOverridden("etcd") {
 			e.get().Delete("etcd")
 		}
-		if !e.isGiven("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
-			e.put(strconv.Itoa(defaultHA), "controlPlanes")
+		if !e.isOverridden("controlPlanes") && e.controlPlanes() == 1 && !e.setsWholeTopology() {
+			e.put(strconv.Itoa(defaultHAReplicas), "controlPlanes")
 		}
-	case e.isGiven("etcd") && topology != spec.External:
+	case e.isOverridden("etcd") && topology != spec.External:
 		if e.get("controlPlanes") == nil && topology != spec.Stacked {
 			e.put("1", "controlPlanes")
 		}
 		e.put(string(spec.External), "topology")
 		e.remark("etcd gets machines of its own: the topology is now external.")
-	case e.isGiven("controlPlanes") && e.controlPlanes() > 1 && topology == spec.Single:
+	case e.isOverridden("controlPlanes") && e.controlPlanes() > 1 && topology == spec.Single:
 		e.put(string(spec.Stacked), "topology")
 		if e.get("loadBalancer") == nil {
 			e.remark("Each control plane node gets an etcd member (the stacked topology), and clients reach the API " +
@@ -174,15 +174,15 @@ func (e *clusterEditor) adaptTopology() {
 // setsWholeTopology reports whether the topology override is a named topology or a file, rather than just single,
 // stacked or external.
 func (e *clusterEditor) setsWholeTopology() bool {
-	return slices.ContainsFunc(e.given, func(p Param) bool {
+	return slices.ContainsFunc(e.overrides, func(p Param) bool {
 		return p.Name == "topology" && !slices.Contains(topologyKinds(), p.Value)
 	})
 }
 
 // adaptAddons disables kubeadm's add-ons if the user selects an installation without kubeadm.
 func (e *clusterEditor) adaptAddons() {
-	if e.isGiven("install") && e.text("install") == string(spec.Systemd) && e.text("addons") == "true" &&
-		!e.isGiven("addons") {
+	if e.isOverridden("install") && e.text("install") == string(spec.Systemd) && e.text("addons") == "true" &&
+		!e.isOverridden("addons") {
 		e.put("false", "addons")
 		e.remark("The add-ons are left out, because only kubeadm installs them.")
 	}
@@ -194,11 +194,11 @@ func (e *clusterEditor) dropMissingFlags() {
 	release := e.release()
 	for _, flag := range api.VersionedFlags() {
 		if e.get("flags", flag.Component, flag.Name) == nil || release.HasFlag(flag.Component, flag.Name) ||
-			e.isGiven("flags."+flag.Component+"."+flag.Name) {
+			e.isOverridden("flags."+flag.Component+"."+flag.Name) {
 			continue
 		}
 		e.get("flags", flag.Component).Delete(flag.Name)
-		e.remark("The scenario's flag --%s is left out: %s.", flag.Name, missingFlag(flag.Component, flag.Name, release))
+		e.remark("The scenario's flag --%s is left out: %s.", flag.Name, describeMissingFlag(flag.Component, flag.Name, release))
 	}
 }
 
@@ -214,8 +214,8 @@ func (e *clusterEditor) setByName(s Param, params []string) error {
 	components := componentsWithFlag(s.Name, e.release())
 	switch {
 	case len(components) == 0 || fieldSynonyms[strings.ToLower(s.Name)] != "":
-		return e.unknownName(s.Name, params)
-	case len(components) > 1 && !meansTheSameEverywhere(s.Name):
+		return e.unknownSettingError(s.Name, params)
+	case len(components) > 1 && !isSharedFlag(s.Name):
 		return fmt.Errorf("--set %s: several components have this flag (%s); say which one, as in --set flags.%s.%s=%s",
 			s.Name, strings.Join(components, ", "), components[0], s.Name, s.Value)
 	}
@@ -243,7 +243,7 @@ var fieldSynonyms = map[string]string{
 }
 
 // unknownSettingError returns the error for a name that --set does not accept.
-func (e *clusterEditor) unknownName(name string, params []string) error {
+func (e *clusterEditor) unknownSettingError(name string, params []string) error {
 	word := e.origin.Name
 	if e.origin.Builtin {
 		word = strings.TrimSuffix(word, ".yaml")
@@ -261,7 +261,7 @@ func (e *clusterEditor) unknownName(name string, params []string) error {
 	}
 	own := ""
 	if len(params) > 0 {
-		own = "; it has: " + listed(params)
+		own = "; it has: " + joinOrNone(params)
 	}
 	return fmt.Errorf("scenario %s has no parameter %q%s%s\n--set also takes the fields of cluster: and the flags of "+
 		"components; see ksim show %s --settings", word, name, e.suggestName(name, params), own, word)
@@ -322,7 +322,7 @@ func setFields(root *source.Node, fields []Param) {
 func keepMedian(root *source.Node, path []string) {
 	at := root
 	for _, key := range path {
-		at = at.Get(key).Meant()
+		at = at.Get(key).Resolved()
 	}
 	if at != nil && at.Kind == source.Scalar {
 		root.Put(slices.Concat(path, []string{"p50"}), at.Text)

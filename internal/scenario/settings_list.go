@@ -68,7 +68,7 @@ func (s *Scenario) Settings(decisive []string) []Setting {
 	for _, component := range Components() {
 		for _, flag := range s.Spec.Flags[component] {
 			name := flag.Name
-			if len(componentsWithFlag(name, s.release())) > 1 && !meansTheSameEverywhere(name) {
+			if len(componentsWithFlag(name, s.release())) > 1 && !isSharedFlag(name) {
 				name = "flags." + component + "." + name
 			}
 			add(Setting{Name: name, Value: flag.Value, Description: cmp.Or(flagDescriptions[name], "a flag of "+component)})
@@ -102,7 +102,7 @@ func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
 		return strconv.FormatFloat(x*float64(numerator)/float64(denominator), 'g', 4, 64), true
 	}
 	if d, err := time.ParseDuration(s.Value); err == nil {
-		return Duration(d * time.Duration(numerator) / time.Duration(denominator)), true
+		return FormatDuration(d * time.Duration(numerator) / time.Duration(denominator)), true
 	}
 	return "", false
 }
@@ -149,7 +149,7 @@ func (s *Scenario) Suggestion(decisive []string) string {
 // isSet reports whether the user has overridden the named setting, or another setting with the same effect.
 func (s *Scenario) isSet(name string) bool {
 	related := [][]string{{"topology", "controlPlanes", "etcd"}, {"leaseDurationSeconds", leaseDurationFlag}}
-	return slices.ContainsFunc(s.set, func(p Param) bool {
+	return slices.ContainsFunc(s.overrides, func(p Param) bool {
 		return p.Name == name || strings.HasSuffix(p.Name, "."+name) ||
 			slices.ContainsFunc(related, func(group []string) bool {
 				return slices.Contains(group, name) && slices.Contains(group, p.Name)

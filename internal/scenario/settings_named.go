@@ -75,7 +75,7 @@ func namedSettings() []namedSetting {
 			current: func(s *Scenario) string { return strconv.Itoa(cmp.Or(s.Spec.StartLimit, 5)) },
 		},
 		balancerSetting("inter", "inter", "time between two health checks of an API server",
-			func(lb *spec.LoadBalancer) any { return Duration(lb.Inter) }),
+			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.Inter) }),
 		balancerSetting("fall", "fall", "how many health checks in a row must fail until an API server counts as down",
 			func(lb *spec.LoadBalancer) any { return cmp.Or(lb.Script.Fall, lb.Fall) }),
 		balancerSetting("rise", "rise", "how many health checks in a row must pass until an API server counts as up",
@@ -88,9 +88,11 @@ func namedSettings() []namedSetting {
 		balancerSetting("hairpin", "hairpin", "what happens when a node calls its own cloud load balancer: works, fails, "+
 			"itself", func(lb *spec.LoadBalancer) any { return lb.Hairpin }),
 		balancerSetting("fail_timeout", "failTimeout", "how long nginx skips an API server after a failed connection",
-			func(lb *spec.LoadBalancer) any { return Duration(cmp.Or(lb.FailTimeout, balancer.DefaultFailTimeout)) }),
+			func(lb *spec.LoadBalancer) any {
+				return FormatDuration(cmp.Or(lb.FailTimeout, balancer.DefaultFailTimeout))
+			}),
 		balancerSetting("ttl", "ttl", "how long clients cache the addresses of the API",
-			func(lb *spec.LoadBalancer) any { return Duration(lb.TTL) }),
+			func(lb *spec.LoadBalancer) any { return FormatDuration(lb.TTL) }),
 		fixedSetting("maxWaitForUnmountDuration", "these 6 minutes are a constant in kube-controller-manager, which no "+
 			"flag changes; the taint node.kubernetes.io/out-of-service ends the wait (ksim run out-of-service)"),
 		fixedSetting("podInitialBackoffSeconds", schedulerConfigOnly),
@@ -172,11 +174,11 @@ func (e *clusterEditor) setElectionTime(flag, kubeVIPField, value string) error 
 	if err != nil {
 		return err
 	}
-	e.assign(Duration(d), "flags", controllerManager, flag)
-	e.assign(Duration(d), "flags", kubeScheduler, flag)
+	e.assign(FormatDuration(d), "flags", controllerManager, flag)
+	e.assign(FormatDuration(d), "flags", kubeScheduler, flag)
 	e.remark("--%s is set on %s and %s.", flag, controllerManager, kubeScheduler)
 	if e.text("loadBalancer", "kind") == string(spec.KubeVIP) {
-		e.assign(Duration(d), "loadBalancer", "lease", kubeVIPField)
+		e.assign(FormatDuration(d), "loadBalancer", "lease", kubeVIPField)
 		e.remark("kube-vip's leader election gets the same %s.", kubeVIPField)
 	}
 	return nil
@@ -195,7 +197,7 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 		if err != nil {
 			return err
 		}
-		value = Duration(d)
+		value = FormatDuration(d)
 	}
 	e.assign(value, "loadBalancer", field)
 	if (field == "fall" || field == "rise") && e.text("loadBalancer", "kind") == string(spec.Keepalived) {
@@ -206,11 +208,11 @@ func (e *clusterEditor) setBalancerField(field, value string) error {
 }
 
 // timeoutSetting is a duration in the cluster section that must stay consistent with related durations.
-type timeout struct {
-	label string   // the name shown in messages to the user
-	path  []string // path of the field in the cluster section
-	value time.Duration
-	given bool // true if the user set the value, so it must not be adjusted
+type timeoutSetting struct {
+	label      string   // the name shown in messages to the user
+	path       []string // path of the field in the cluster section
+	value      time.Duration
+	overridden bool // true if the user set the value, so it must not be adjusted
 }
 
 // adaptTimeouts adjusts durations that conflict with one that the user has overridden. Otherwise a component would
@@ -219,9 +221,9 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 	given := func(names ...string) bool {
 		return slices.ContainsFunc(named, func(p Param) bool { return slices.Contains(names, p.Name) })
 	}
-	read := func(label string, byDefault time.Duration, givenByName bool, path ...string) *timeout {
-		t := &timeout{label: label, path: path, value: byDefault}
-		t.given = givenByName || e.isGiven(strings.Join(path, "."))
+	read := func(label string, byDefault time.Duration, givenByName bool, path ...string) *timeoutSetting {
+		t := &timeoutSetting{label: label, path: path, value: byDefault}
+		t.overridden = givenByName || e.isOverridden(strings.Join(path, "."))
 		if d, err := time.ParseDuration(e.text(path...)); err == nil {
 			t.value = d
 		}
@@ -253,22 +255,22 @@ func (e *clusterEditor) adaptTimeouts(named []Param) {
 
 // adaptElection adjusts leader election timings to satisfy client-go's constraint: lease duration > renew deadline >
 // 1.2 * retry period. It keeps the default ratio of 15:10:2 and rounds down to multiples of unit.
-func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *timeout) {
-	change := func(t *timeout, value time.Duration, why string) {
-		if t.given {
+func (e *clusterEditor) adaptElection(unit time.Duration, lease, renew, retry *timeoutSetting) {
+	change := func(t *timeoutSetting, value time.Duration, why string) {
+		if t.overridden {
 			return
 		}
 		t.value = max(value.Truncate(unit), unit)
-		e.put(Duration(t.value), t.path...)
-		e.remark("%s becomes %s, because %s.", t.label, Duration(t.value), why)
+		e.put(FormatDuration(t.value), t.path...)
+		e.remark("%s becomes %s, because %s.", t.label, FormatDuration(t.value), why)
 	}
 	retryTooLong := func() bool { return renew.value*10 <= retry.value*12 }
 
-	if retry.given && retryTooLong() {
+	if retry.overridden && retryTooLong() {
 		change(renew, 5*retry.value, "it must be longer than the retry period")
 	}
 	if lease.value <= renew.value {
-		if lease.given {
+		if lease.overridden {
 			change(renew, lease.value*2/3, "it must be shorter than the lease")
 		} else {
 			change(lease, renew.value*3/2, "it must be longer than the renew deadline")
@@ -294,7 +296,7 @@ func (e *clusterEditor) adaptRaft(timeoutGiven bool) {
 	if timeoutGiven {
 		flag, value = "heartbeat-interval", max(timeout/10, 1)
 	}
-	if !e.isGiven("flags.etcd." + flag) {
+	if !e.isOverridden("flags.etcd." + flag) {
 		e.put(strconv.Itoa(value), "flags", "etcd", flag)
 		e.remark("etcd's --%s becomes %d ms, because the election timeout must be at least five heartbeats.", flag, value)
 	}

@@ -17,29 +17,29 @@ import (
 type Topology struct {
 	Name  string
 	Title string
-	Spec  *spec.Cluster
+	Spec  *spec.ClusterSpec
 	// Value is the argument for --set topology=: either the topology's name or its entire cluster section.
 	Value string
 	// Of is the name or file of the base topology from which this one is derived, and Overrides lists the cluster fields
 	// that differ. Of is empty if the topology is not derived from another.
-	Of  string
-	Set []Param
+	Of        string
+	Overrides []Param
 	// Policy holds the availability limits that the topology must meet, or nil if there are none.
 	Policy *availability.Policy
 }
 
 // builtinTopology defines a named topology as a file in the topologies directory plus parameter values.
-type pattern struct {
+type builtinTopology struct {
 	name, file string
-	set        []Param
-	balancer   *variant // replaces the file's load balancer; nil keeps it
+	params     []Param
+	balancer   *balancerVariant // replaces the file's load balancer; nil keeps it
 }
 
 // balancerVariant is an alternative load balancer that any topology with several control plane nodes can use.
-type variant struct{ suffix, settings, title string }
+type balancerVariant struct{ suffix, settings, title string }
 
-func variants() []variant {
-	return []variant{
+func balancerVariants() []balancerVariant {
+	return []balancerVariant{
 		{"-kube-vip", "{kind: kube-vip}", "kube-vip"},
 		{"-keepalived", "{kind: keepalived}", "keepalived and haproxy on each control plane node"},
 		{"-per-node", "{kind: per-node}", "nginx on each worker"},
@@ -56,74 +56,74 @@ func variants() []variant {
 const ExampleTopology = "stacked-3"
 
 // twoBalancersSuffix is the name suffix of topologies that have a pair of load balancers.
-const twoBalancers = "-two-balancers"
+const twoBalancersSuffix = "-two-balancers"
 
 // builtinTopologies returns all built-in topologies. The first listed entries are the ones shown in listings.
-func patterns() (all []pattern, listed int) {
-	all = []pattern{{name: "single", file: "single"}}
+func builtinTopologies() (all []builtinTopology, listed int) {
+	all = []builtinTopology{{name: "single", file: "single"}}
 	for members := 2; members <= 7; members++ {
-		all = append(all, pattern{name: fmt.Sprintf("stacked-%d", members), file: "stacked",
-			set: []Param{{"members", fmt.Sprint(members)}}})
+		all = append(all, builtinTopology{name: fmt.Sprintf("stacked-%d", members), file: "stacked",
+			params: []Param{{"members", fmt.Sprint(members)}}})
 	}
-	all = append(all, pattern{name: "external-2+3", file: "external", set: []Param{{"controlPlanes", "2"}}},
-		pattern{name: "external-3+3", file: "external"},
-		pattern{name: "two-locations", file: "two-locations"},
-		pattern{name: "two-locations-and-a-witness", file: "two-locations-and-a-witness"})
-	var examples, others []pattern
+	all = append(all, builtinTopology{name: "external-2+3", file: "external", params: []Param{{"controlPlanes", "2"}}},
+		builtinTopology{name: "external-3+3", file: "external"},
+		builtinTopology{name: "two-locations", file: "two-locations"},
+		builtinTopology{name: "two-locations-and-a-witness", file: "two-locations-and-a-witness"})
+	var examples, others []builtinTopology
 	for _, p := range all[1:] {
-		all = append(all, pattern{p.name + twoBalancers, p.file, append(slices.Clone(p.set), Param{"balancers", "2"}), nil})
+		all = append(all, builtinTopology{p.name + twoBalancersSuffix, p.file, append(slices.Clone(p.params), Param{"balancers", "2"}), nil})
 		to := &others
 		if p.name == ExampleTopology {
 			to = &examples
 		}
-		for _, v := range variants() {
-			*to = append(*to, pattern{p.name + v.suffix, p.file, p.set, &v})
+		for _, v := range balancerVariants() {
+			*to = append(*to, builtinTopology{p.name + v.suffix, p.file, p.params, &v})
 		}
 	}
 	return slices.Concat(all, examples, others), len(all) + len(examples)
 }
 
 // findBuiltinTopology returns the built-in topology with the given name, or nil if there is none.
-func patternOf(name string) *pattern {
-	all, _ := patterns()
-	if i := slices.IndexFunc(all, func(p pattern) bool { return p.name == name }); i >= 0 {
+func findBuiltinTopology(name string) *builtinTopology {
+	all, _ := builtinTopologies()
+	if i := slices.IndexFunc(all, func(p builtinTopology) bool { return p.name == name }); i >= 0 {
 		return &all[i]
 	}
 	return nil
 }
 
 // IsTopology reports whether name is a built-in topology, including those that listings omit.
-func IsTopology(name string) bool { return patternOf(name) != nil }
+func IsTopology(name string) bool { return findBuiltinTopology(name) != nil }
 
 // TopologyNames returns the names of the built-in topologies shown in listings: each one with one and with two load
 // balancers, and ExampleTopology with every other kind of load balancer. The other topologies accept the same name
 // suffixes.
 func TopologyNames() []string {
-	all, listed := patterns()
-	return namesOf(all[:listed], (*pattern).named)
+	all, listed := builtinTopologies()
+	return namesOf(all[:listed], (*builtinTopology).topologyName)
 }
 
-func (p *pattern) named() string { return p.name }
+func (p *builtinTopology) topologyName() string { return p.name }
 
 // BalancerSuffixes returns the topology name suffixes that select a different load balancer, each paired with a
 // description.
 func BalancerSuffixes() [][2]string {
-	all := [][2]string{{twoBalancers, "two load balancers that share an address"}}
-	for _, v := range variants() {
+	all := [][2]string{{twoBalancersSuffix, "two load balancers that share an address"}}
+	for _, v := range balancerVariants() {
 		all = append(all, [2]string{v.suffix, v.title})
 	}
 	return all
 }
 
 // load parses the topology's file and returns its YAML tree with parameters substituted.
-func (p *pattern) read() *source.Node {
+func (p *builtinTopology) load() *source.Node {
 	data, err := scenarios.Files.ReadFile("topologies/" + p.file + ".yaml")
 	if err != nil {
 		panic(err) // cannot fail: the file is embedded in the binary
 	}
-	c := newChecker(Source{Name: p.file + ".yaml"}, p.set)
+	c := newChecker(Source{Name: p.file + ".yaml"}, p.params)
 	root := source.Parse(data, c.Problems)
-	if err := errors.Join(c.parameters(root, nil), c.Problems.Err()); err != nil {
+	if err := errors.Join(c.substituteParams(root, nil), c.Problems.Err()); err != nil {
 		panic(err) // cannot fail: the embedded file is known to be valid
 	}
 	if p.balancer != nil {
@@ -135,12 +135,12 @@ func (p *pattern) read() *source.Node {
 
 // resolveTopology returns the cluster section that a "topology" field refers to, either by name or inline. It returns
 // nil if the value is only a TopologyKind or is unknown.
-func topologyOf(value *source.Node) *source.Node {
+func resolveTopology(value *source.Node) *source.Node {
 	if value.Kind == source.Map {
 		return value
 	}
-	if p := patternOf(value.Text); p != nil {
-		return p.read().Get("cluster")
+	if p := findBuiltinTopology(value.Text); p != nil {
+		return p.load().Get("cluster")
 	}
 	return nil
 }
@@ -148,15 +148,15 @@ func topologyOf(value *source.Node) *source.Node {
 // NamedTopology returns the built-in topology with the given name. The error for an unknown name suggests similar
 // names.
 func NamedTopology(name string) (*Topology, error) {
-	p := patternOf(name)
+	p := findBuiltinTopology(name)
 	if p == nil {
 		return nil, fmt.Errorf("no topology %q%s; ksim topology list shows all", name, SuggestTopologies(name))
 	}
 	c := newChecker(Source{Name: p.file + ".yaml"}, nil)
-	t, err := c.topology(p.read())
+	t, err := c.checkTopologyFile(p.load())
 	if err == nil {
 		t.Name, t.Value = name, name
-		if strings.HasSuffix(name, twoBalancers) {
+		if strings.HasSuffix(name, twoBalancersSuffix) {
 			t.Title += ", and two load balancers"
 		}
 	}
@@ -183,59 +183,59 @@ func ParseTopology(from Source) (*Topology, error) {
 				strings.Join(allowed, ", "))
 		}
 	}
-	if err := c.parameters(root, nil); err != nil {
+	if err := c.substituteParams(root, nil); err != nil {
 		return nil, err
 	}
-	return c.topology(root)
+	return c.checkTopologyFile(root)
 }
 
 // checkTopologyFile decodes and validates the title, policy and cluster sections of a topology file.
-func (c *checker) topology(root *source.Node) (*Topology, error) {
-	fillTopology(root)
+func (c *checker) checkTopologyFile(root *source.Node) (*Topology, error) {
+	expandTopology(root)
 	if title := root.Get("title"); title != nil {
 		c.Decode(title, &c.Title)
 	}
 	t := &Topology{}
 	if policy := root.Get("policy"); policy != nil {
 		c.Decode(policy, &t.Policy)
-		c.checkLimits(policy)
+		c.checkPolicyLimits(policy)
 	}
 	c.Decode(root.Get("cluster"), &c.Cluster)
-	c.Problems.Settle()
+	c.Problems.SuppressFollowUps()
 	c.checkCluster()
 	if err := c.Problems.Err(); err != nil {
 		return nil, err
 	}
-	t.Title, t.Spec, t.Value = c.Title, c.Spec, source.ReadValue(root.Get("cluster").Formed()).Text
+	t.Title, t.Spec, t.Value = c.Title, c.Spec, source.ReadValue(root.Get("cluster").ResolveAll()).Text
 	return t, nil
 }
 
 // checkPolicyLimits rejects empty entries in an availability policy, because a forgotten limit would always be met.
-func (c *checker) checkLimits(n *source.Node) {
+func (c *checker) checkPolicyLimits(n *source.Node) {
 	if len(n.Pairs) == 0 && (n.Kind == source.Null || n.Kind == source.Map) {
 		c.Problems.At(n, "no limit; want one as policy: {write: {minutesPerYear: 60, recovery: 5m}}")
 	}
 	for _, p := range n.Pairs {
-		c.checkLimits(p.Value)
+		c.checkPolicyLimits(p.Value)
 	}
 }
 
 // expandTopology merges the fields of the topology that a cluster section refers to into that section. Fields set in
 // the section take precedence.
-func fillTopology(root *source.Node) {
+func expandTopology(root *source.Node) {
 	i := slices.IndexFunc(root.Pairs, func(p source.Pair) bool { return p.Key.Text == "cluster" })
 	if i < 0 {
 		return
 	}
 	cluster := &root.Pairs[i].Value
-	for *cluster = (*cluster).Meant(); (*cluster).Get("topology") != nil; {
-		value := (*cluster).Get("topology").Meant()
-		from := topologyOf(value)
+	for *cluster = (*cluster).Resolved(); (*cluster).Get("topology") != nil; {
+		value := (*cluster).Get("topology").Resolved()
+		from := resolveTopology(value)
 		if from == nil {
 			return
 		}
 		zones, dealt := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
-		*cluster = (*cluster).Filled([]string{"topology"}, from, value)
+		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
 		if value.Kind != source.Map && zones != nil && dealt != nil {
 			*dealt = *zones // use the cluster's zones, since the topology's own zones do not exist in it
 		}
@@ -248,15 +248,15 @@ func fillTopology(root *source.Node) {
 // replaceTopology removes the cluster fields that a topology given with --set will define. The workers are kept,
 // because steps refer to them by name.
 func replaceTopology(root *source.Node, text string) {
-	cluster := root.Get("cluster").Meant()
+	cluster := root.Get("cluster").Resolved()
 	if cluster == nil || cluster.Kind != source.Map {
 		return
 	}
-	value := source.ParseValue(text, cluster).Form
+	value := source.ParseValue(text, cluster).Structured
 	if value == nil {
 		value = &source.Node{Kind: source.Scalar, Text: text}
 	}
-	from := topologyOf(value)
+	from := resolveTopology(value)
 	if from == nil {
 		return
 	}
@@ -266,7 +266,7 @@ func replaceTopology(root *source.Node, text string) {
 			without = append(without, p.Key.Text)
 		}
 	}
-	*cluster = *cluster.Filled(without, &source.Node{}, nil)
+	*cluster = *cluster.WithDefaults(without, &source.Node{}, nil)
 }
 
 // TopologyKind specifies where etcd runs: single, stacked or external.
@@ -289,7 +289,7 @@ func (k *TopologyKind) DecodeNode(d *source.Decoder, n *source.Node) {
 
 // Schema returns the JSON Schema of the "topology" field.
 func (k *TopologyKind) Schema() map[string]any {
-	all, _ := patterns()
-	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*pattern).named)...)},
+	all, _ := builtinTopologies()
+	return source.OrParameter(map[string]any{"enum": append(topologyKinds(), namesOf(all[1:], (*builtinTopology).topologyName)...)},
 		map[string]any{"type": "object"})
 }

@@ -18,30 +18,30 @@ import (
 // workloads, the probes and the commands.
 
 // OverrideMode determines whether Parse keeps a scenario's title, lesson and expectations when settings are overridden.
-type Mode int
+type OverrideMode int
 
 const (
 	// AsWritten keeps the whole scenario. It is used for users' own files, for drills, and for "ksim check".
-	AsWritten Mode = iota
+	AsWritten OverrideMode = iota
 	// Variant drops the title, lesson and all expectations, so a run can neither pass nor fail.
 	Variant
 	// CheckedVariant is like Variant but keeps the expectations and the steps' names and expected results.
-	JudgedVariant
+	CheckedVariant
 )
 
 // mode returns the mode in which the scenario was parsed. It is always AsWritten if no settings were overridden.
-func (s *Scenario) mode() Mode {
-	if len(s.set) == 0 {
+func (s *Scenario) mode() OverrideMode {
+	if len(s.overrides) == 0 {
 		return AsWritten
 	}
 	return s.origin.Mode
 }
 
 // ChecksExpectations reports whether a run of the scenario can pass or fail. If not, the run's verdict is "open".
-func (s *Scenario) Judged() bool { return s.mode() != Variant }
+func (s *Scenario) ChecksExpectations() bool { return s.mode() != Variant }
 
 // Overrides returns the parameter and setting overrides that were passed to Parse.
-func (s *Scenario) Changes() []Param { return s.set }
+func (s *Scenario) Overrides() []Param { return s.overrides }
 
 // HasParam reports whether the scenario file declares the named parameter in "params" or "vary".
 func (s *Scenario) HasParam(name string) bool {
@@ -50,9 +50,9 @@ func (s *Scenario) HasParam(name string) bool {
 
 // WithoutOverrides reparses the scenario without its overrides. An overridden duration is kept, so that runs of both
 // versions cover the same time. It can fail like Parse, because a user's file may be invalid without the overrides.
-func (s *Scenario) Unchanged() (*Scenario, error) {
-	unchanged, err := parse(s.origin, nil, s.seed)
-	if err == nil && slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting }) {
+func (s *Scenario) WithoutOverrides() (*Scenario, error) {
+	unchanged, err := parse(s.origin, nil, s.varySeed)
+	if err == nil && slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == durationSetting }) {
 		unchanged.Duration = s.Duration
 	}
 	return unchanged, err
@@ -63,14 +63,14 @@ func (s *Scenario) Unchanged() (*Scenario, error) {
 func (s *Scenario) SameAs(other *Scenario) bool {
 	return reflect.DeepEqual(s.Spec, other.Spec) && slices.Equal(s.Params, other.Params) &&
 		s.Cluster.Clock.Equal(other.Cluster.Clock.Time) &&
-		!slices.ContainsFunc(s.set, func(p Param) bool { return p.Name == durationSetting })
+		!slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == durationSetting })
 }
 
 // FormatOverrides formats the overrides for display, as in "workers=5, kubernetes=v1.30". Long values are truncated.
-func (s *Scenario) ChangesText() string {
+func (s *Scenario) FormatOverrides() string {
 	const longest = 60
 	var texts []string
-	for _, p := range s.set {
+	for _, p := range s.overrides {
 		value := []rune(strings.Join(strings.Fields(p.Value), " "))
 		if len(value) > longest {
 			value = append(value[:longest], []rune("...")...)
@@ -82,22 +82,22 @@ func (s *Scenario) ChangesText() string {
 
 // stripForVariant removes the sections that a variant does not keep. It runs before validation, so that an expectation
 // about a machine that no longer exists is not an error.
-func (s *Scenario) dropStatements() {
-	s.Title = "Changed: " + s.ChangesText()
+func (s *Scenario) stripForVariant() {
+	s.Title = "Changed: " + s.FormatOverrides()
 	s.Lesson, s.Claims, s.Questions, s.Notes = "", nil, nil, nil
 	s.Task, s.Hints, s.Grade, s.Harm, s.Then, s.Solutions, s.Wrong = "", nil, nil, nil, nil, nil, nil
-	if !s.Judged() {
+	if !s.ChecksExpectations() {
 		s.Expect = nil
 	}
 }
 
 // stripStepExpectations removes the names and expected results of the steps. It runs after validation, which is more
 // lenient with steps that are expected to fail.
-func (s *Scenario) dropStepStatements() {
+func (s *Scenario) stripStepExpectations() {
 	for i := range s.Steps {
 		step := &s.Steps[i]
 		step.Name = FirstLine(step.Run)
-		step.Exit = Exit{Any: true}
+		step.Exit = ExpectedExit{Any: true}
 		step.Output = ""
 	}
 }
@@ -148,9 +148,9 @@ func (e *VariantError) Error() string {
 
 // StartupError returns a *VariantError for a variant whose cluster fails to start. obstacle is the error from the
 // runner's Prepare method.
-func (s *Scenario) CannotBegin(obstacle error) error {
+func (s *Scenario) StartupError(obstacle error) error {
 	reason := strings.TrimPrefix(obstacle.Error(), "stuck: ")
-	return &VariantError{Scenario: s.Name, Changes: s.ChangesText(), Reasons: []string{reason}}
+	return &VariantError{Scenario: s.Name, Changes: s.FormatOverrides(), Reasons: []string{reason}}
 }
 
 // variantError converts a variant's validation problems to a *VariantError. Other errors are returned unchanged.
@@ -159,14 +159,14 @@ func (c *checker) variantError(err error) error {
 	if !errors.As(err, &problems) {
 		return err
 	}
-	e := &VariantError{Scenario: c.Name, Changes: c.ChangesText()}
+	e := &VariantError{Scenario: c.Name, Changes: c.FormatOverrides()}
 	removed := c.removedMachines()
 	for _, problem := range problems.List() {
 		reason := problem.Message
 		if step := c.stepAt(problem.Line); step != nil {
 			e.InSteps = true
 			reason = fmt.Sprintf("its step %q: %s", step.Name, reason)
-			if needed := step.mentions(removed); len(needed) > 0 {
+			if needed := step.mentionedMachines(removed); len(needed) > 0 {
 				reason = fmt.Sprintf("its step %q needs %s, which this cluster does not have", step.Name,
 					strings.Join(needed, " and "))
 			}
@@ -180,7 +180,7 @@ func (c *checker) variantError(err error) error {
 
 // removedMachines returns the machines that exist in the original scenario but not in the variant.
 func (c *checker) removedMachines() []string {
-	unchanged, err := c.Unchanged()
+	unchanged, err := c.WithoutOverrides()
 	if err != nil {
 		return nil
 	}
@@ -194,7 +194,7 @@ func (c *checker) removedMachines() []string {
 }
 
 // mentionedMachines returns those of the given machine names that appear in the step.
-func (s *Step) mentions(machines []string) []string {
+func (s *Step) mentionedMachines(machines []string) []string {
 	words := strings.FieldsFunc(s.On+" "+string(s.When)+" "+s.Run, func(r rune) bool {
 		return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
 	})
@@ -205,7 +205,7 @@ func (s *Step) mentions(machines []string) []string {
 func (c *checker) stepAt(line int) *Step {
 	for i := range c.Steps {
 		step := &c.Steps[i]
-		node := c.Place(step)
+		node := c.NodeOf(step)
 		if node == nil || line < node.Line {
 			continue
 		}
@@ -221,8 +221,8 @@ func (c *checker) stepAt(line int) *Step {
 // finishVariant strips step expectations from a validated variant where required, and removes file positions from its
 // warnings.
 func (c *checker) finishVariant() {
-	if !c.Judged() {
-		c.dropStepStatements()
+	if !c.ChecksExpectations() {
+		c.stripStepExpectations()
 	}
 	// Built-in scenarios have no warnings of their own, so all warnings concern overrides, which have no file position.
 	var warnings []source.Problem
@@ -237,7 +237,7 @@ func (c *checker) finishVariant() {
 
 // warnOfChangedDrill warns if overrides change the cluster for which a built-in drill was written.
 func (c *checker) warnOfChangedDrill() {
-	changesCluster := slices.ContainsFunc(c.set, func(p Param) bool { return !c.HasParam(p.Name) })
+	changesCluster := slices.ContainsFunc(c.overrides, func(p Param) bool { return !c.HasParam(p.Name) })
 	if c.origin.Builtin && len(c.Grade) > 0 && changesCluster {
 		c.Warnings = append(c.Warnings, source.Problem{File: c.Name, Message: "the task, the hints and the grades " +
 			"were written for the drill's own cluster, and may not fit this one"})

@@ -17,7 +17,7 @@ var rewrite = flag.Bool("rewrite", false, "write golden files anew")
 
 // All errors in a file are reported at once, each with its position. The golden files hold the messages that a user
 // sees.
-func TestEveryMistakeIsToldWithItsPlace(t *testing.T) {
+func TestAllErrorsAreReportedWithPositions(t *testing.T) {
 	files, err := filepath.Glob("testdata/wrong/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -41,7 +41,7 @@ func TestEveryMistakeIsToldWithItsPlace(t *testing.T) {
 // Valid but probably unintended input causes one warning that lists all its positions. This covers kinds that are only
 // stored, fields that are ignored or that the release drops, workloads that nothing creates, and expectations that
 // cannot fail.
-func TestWhatHasNoEffectIsToldOnceWithItsPlaces(t *testing.T) {
+func TestIneffectiveSettingsWarnOnceWithAllPositions(t *testing.T) {
 	for _, name := range []string{"manifests", "expectations"} {
 		file, golden := "testdata/noted/"+name+".yaml", "testdata/noted/"+name+".txt"
 		data, err := os.ReadFile(file)
@@ -63,12 +63,12 @@ func TestWhatHasNoEffectIsToldOnceWithItsPlaces(t *testing.T) {
 	}
 }
 
-func TestFileBeyondTheLimitIsRefused(t *testing.T) {
+func TestOversizedFileIsRejected(t *testing.T) {
 	_, err := Parse(Source{Name: "big.yaml", Data: make([]byte, 10<<20)})
 	require.EqualError(t, err, "big.yaml:1:1: the document has 10485760 bytes; at most 1048576 are allowed")
 }
 
-func TestParametersArePutInEverywhereAndCanBeSet(t *testing.T) {
+func TestParametersAreSubstitutedAndOverridable(t *testing.T) {
 	text := `ksim: 1
 name: p
 params: {outage: 10m, workers: 2, who: worker-1}
@@ -110,7 +110,7 @@ func TestFieldsOfTheClusterCanBeSet(t *testing.T) {
 	}
 }
 
-func TestClusterDefaultsAreThoseOfTheDocuments(t *testing.T) {
+func TestClusterDefaultsMatchDocumentation(t *testing.T) {
 	s, err := Parse(
 		Source{Name: "d.yaml", Data: []byte("ksim: 1\nname: d\ncluster: {topology: stacked, zones: [a, b]}\n")},
 	)

@@ -15,7 +15,7 @@ func All() bool { return os.Getenv("KSIM_TESTS") == "all" }
 
 // BrokenMechanism returns the name of the mechanism that a test should disable with sim.Kernel.Break to prove that the
 // test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
-func Without() string { return os.Getenv("KSIM_WITHOUT") }
+func BrokenMechanism() string { return os.Getenv("KSIM_WITHOUT") }
 
 // Skip skips a slow test unless the full test suite is enabled.
 func Skip(t *testing.T) {

@@ -102,11 +102,11 @@ func CustomResources(p *sim.Proc, c Client) ([]*Resource, error) {
 	}
 	var made []*Resource
 	for _, obj := range resp.Items {
-		d, _, err := crd.Read(obj.(*unstructured.Unstructured))
-		if err != nil || !d.True(crd.Established) {
+		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
+		if err != nil || !d.IsConditionTrue(crd.Established) {
 			continue
 		}
-		if v := d.Preferred(); v != nil {
+		if v := d.PreferredVersion(); v != nil {
 			made = append(made, CustomResource(d, v))
 		}
 	}

@@ -31,7 +31,7 @@ const protobufMagic = "k8s\x00"
 const unknownTail = "\x1a\x00\x22\x00"
 
 // protoMessage is implemented by the generated protobuf types of k8s.io/api.
-type message interface {
+type protoMessage interface {
 	Unmarshal([]byte) error
 	Size() int
 	MarshalToSizedBuffer([]byte) (int, error) // writes the message at the end of the buffer
@@ -64,7 +64,7 @@ func EncodeInto(buffer []byte, obj Object) ([]byte, error) {
 		return u.MarshalJSON()
 	}
 	r := ResourceOf(obj)
-	m, ok := obj.(message)
+	m, ok := obj.(protoMessage)
 	if r == nil || !ok {
 		return nil, fmt.Errorf("no kind is registered for the type %T", obj)
 	}
@@ -90,18 +90,18 @@ func varintLen(v uint64) int {
 	return n
 }
 
-var errNotStored = errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
+var errNotProtobuf = errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
 
 // Decode decodes a stored value into an object and sets its TypeMeta and its resourceVersion, which is modRevision. It
 // fails if value is not a valid encoding of resource r.
 func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 	obj := r.New()
-	m, typed := obj.(message)
+	m, typed := obj.(protoMessage)
 	if typed && len(value) > 0 && value[0] == '{' { // a JSON value, written with etcdctl put
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(value, obj); err != nil {
 			return nil, err
 		}
-		identify(r, obj, modRevision)
+		completeDecoded(r, obj, modRevision)
 		defaults.Set(obj)
 		return obj, nil
 	}
@@ -120,12 +120,12 @@ func Decode(r *Resource, value []byte, modRevision int64) (Object, error) {
 	if err := m.Unmarshal(raw); err != nil {
 		return nil, err
 	}
-	identify(r, obj, modRevision)
+	completeDecoded(r, obj, modRevision)
 	return obj, nil
 }
 
 // completeDecoded sets the fields that the protobuf message does not store, such as TypeMeta and resourceVersion.
-func identify(r *Resource, obj Object, modRevision int64) {
+func completeDecoded(r *Resource, obj Object, modRevision int64) {
 	if t, ok := obj.GetObjectKind().(*metav1.TypeMeta); ok {
 		*t = r.typeMeta // faster than SetGroupVersionKind, which rebuilds the apiVersion string on every call
 	} else {
@@ -141,18 +141,18 @@ func identify(r *Resource, obj Object, modRevision int64) {
 func rawMessage(r *Resource, value []byte) ([]byte, error) {
 	if !bytes.HasPrefix(value, r.envelope) {
 		if !bytes.HasPrefix(value, []byte(protobufMagic)) {
-			return nil, errNotStored
+			return nil, errNotProtobuf
 		}
 		return nil, fmt.Errorf("the stored value is not a %s", r.GVK.Kind)
 	}
 	rest := value[len(r.envelope):]
 	if len(rest) == 0 || rest[0] != 0x12 {
-		return nil, errNotStored
+		return nil, errNotProtobuf
 	}
 	size, n := binary.Uvarint(rest[1:])
 	rest = rest[1:]
 	if n <= 0 || uint64(len(rest)-n) < size {
-		return nil, errNotStored
+		return nil, errNotProtobuf
 	}
 	return rest[n : n+int(size)], nil
 }
@@ -164,13 +164,13 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 // A real API server applies defaults on every read. Values written by simulated servers are already defaulted, so the
 // codec skips that step until Admit has seen a value that lacks defaults.
 type Codec struct {
-	decoded  []decoded              // cache indexed by revision modulo its length; a newer revision evicts an older one
-	siblings map[string]Stored      // the most recently decoded new pod for each generateName prefix
-	numbered map[reflect.Type][]int // cached results of fieldsOf
-	defaults bool                   // set once etcd may hold a value that lacks its defaults
+	cache           []decodeCacheEntry     // cache indexed by revision modulo its length; a newer revision evicts an older one
+	siblings        map[string]Stored      // the most recently decoded new pod for each generateName prefix
+	fieldIndexes    map[reflect.Type][]int // cached results of fieldsOf
+	needsDefaulting bool                   // set once etcd may hold a value that lacks its defaults
 }
 
-type decoded struct {
+type decodeCacheEntry struct {
 	revision int64
 	value    []byte
 	object   Object
@@ -178,12 +178,12 @@ type decoded struct {
 
 // minDecodeCacheSize and maxDecodeCacheSize bound the number of cached objects. A heuristic: enough for minutes of
 // writes in a small cluster and seconds in a large one. Evicted values are decoded again.
-const memoMin, memoMax = 1 << 10, 1 << 12
+const minDecodeCacheSize, maxDecodeCacheSize = 1 << 10, 1 << 12
 
 // NewCodec returns an empty Codec for one simulation.
 func NewCodec() *Codec {
-	return &Codec{decoded: make([]decoded, memoMin), siblings: map[string]Stored{},
-		numbered: map[reflect.Type][]int{}}
+	return &Codec{cache: make([]decodeCacheEntry, minDecodeCacheSize), siblings: map[string]Stored{},
+		fieldIndexes: map[reflect.Type][]int{}}
 }
 
 type codecKey struct{}
@@ -212,13 +212,13 @@ type Stored struct {
 // DecodeAfter is like Codec.Decode, but shares the memory of unchanged fields with before, an earlier version of the
 // object. The decoded content does not depend on before.
 func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
-	if obj := c.Known(value, modRevision); obj != nil {
+	if obj := c.Cached(value, modRevision); obj != nil {
 		return obj, nil
 	}
 	var obj Object
 	var err error
 	switch {
-	case c.defaults:
+	case c.needsDefaulting:
 		if obj, err = Decode(r, value, modRevision); err == nil {
 			defaults.Set(obj)
 		}
@@ -232,11 +232,11 @@ func (c *Codec) DecodeAfter(r *Resource, value []byte, modRevision int64, before
 	}
 	if before.Object != nil { // evict the previous version, which is rarely read again, to free its memory
 		if was := c.slot(Revision(before.Object)); was.object == before.Object {
-			*was = decoded{}
+			*was = decodeCacheEntry{}
 		}
 	}
 	if d := c.slot(modRevision); modRevision >= d.revision {
-		*d = decoded{modRevision, value, obj}
+		*d = decodeCacheEntry{modRevision, value, obj}
 	}
 	return obj, nil
 }
@@ -272,27 +272,27 @@ func (c *Codec) Admit(key string, value []byte) error {
 		return fmt.Errorf("ksim does not model a cluster with an object that API servers would refuse: %w",
 			Invalid(r, obj.GetName(), errs))
 	}
-	c.defaults = c.defaults || !reflect.DeepEqual(obj, read)
+	c.needsDefaulting = c.needsDefaulting || !reflect.DeepEqual(obj, read)
 	return nil
 }
 
 // Cached returns the cached object for a recently decoded value, or nil. It does not retain value.
-func (c *Codec) Known(value []byte, modRevision int64) Object {
+func (c *Codec) Cached(value []byte, modRevision int64) Object {
 	if d := c.slot(modRevision); d.revision == modRevision && sameBytes(d.value, value) {
 		return d.object
 	}
 	return nil
 }
 
-func (c *Codec) slot(revision int64) *decoded {
-	for revision >= int64(len(c.decoded)) && len(c.decoded) < memoMax {
-		old := c.decoded
-		c.decoded = make([]decoded, 2*len(old))
+func (c *Codec) slot(revision int64) *decodeCacheEntry {
+	for revision >= int64(len(c.cache)) && len(c.cache) < maxDecodeCacheSize {
+		old := c.cache
+		c.cache = make([]decodeCacheEntry, 2*len(old))
 		for _, d := range old {
-			c.decoded[d.revision&int64(len(c.decoded)-1)] = d
+			c.cache[d.revision&int64(len(c.cache)-1)] = d
 		}
 	}
-	return &c.decoded[revision&int64(len(c.decoded)-1)]
+	return &c.cache[revision&int64(len(c.cache)-1)]
 }
 
 // sameBytes is like bytes.Equal with a fast path for identical slices, since etcd members and API servers usually share

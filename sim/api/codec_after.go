@@ -15,13 +15,13 @@ import (
 // object share the memory of the other fields.
 
 // errNonCanonical reports a protobuf message with an unknown field or with fields out of order.
-var errIrregular = errors.New("the message is not as Encode writes it")
+var errNonCanonical = errors.New("the message is not as Encode writes it")
 
 // decodeAfter is like Decode, but copies fields whose bytes are unchanged from the previous version.
 func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before Stored) (Object, error) {
-	is, err := rawMessage(r, value)
-	was, unknown := rawMessage(r, before.Value)
-	if _, typed := before.Object.(message); !typed || err != nil || unknown != nil {
+	newMsg, err := rawMessage(r, value)
+	oldMsg, oldErr := rawMessage(r, before.Value)
+	if _, typed := before.Object.(protoMessage); !typed || err != nil || oldErr != nil {
 		return Decode(r, value, modRevision)
 	}
 	if r == StatefulSets { // completeDecoded mutates nested StatefulSet fields, so versions cannot share memory
@@ -30,10 +30,10 @@ func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before
 	obj := r.New()
 	into := reflect.ValueOf(obj).Elem()
 	into.Set(reflect.ValueOf(before.Object).Elem())
-	if err := c.decodeChanges(into, is, was); err != nil {
+	if err := c.decodeChanges(into, newMsg, oldMsg); err != nil {
 		return Decode(r, value, modRevision)
 	}
-	identify(r, obj, modRevision)
+	completeDecoded(r, obj, modRevision)
 	return obj, nil
 }
 
@@ -41,10 +41,10 @@ func (c *Codec) decodeAfter(r *Resource, value []byte, modRevision int64, before
 // generateName.
 func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 	raw, _ := rawMessage(Pods, value) // any error is reported by decodeAfter below
-	meta, _ := leading(raw, 1)
-	meta = content(meta)
-	name, _ := leading(meta, 1)
-	generateName, _ := leading(meta[len(name):], 2)
+	meta, _ := leadingFields(raw, 1)
+	meta = fieldPayload(meta)
+	name, _ := leadingFields(meta, 1)
+	generateName, _ := leadingFields(meta[len(name):], 2)
 	sibling := c.siblings[string(generateName)]
 	obj, err := c.decodeAfter(Pods, value, modRevision, sibling)
 	if err != nil {
@@ -55,37 +55,37 @@ func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 }
 
 // decodeChanges updates into, a struct decoded from oldMsg, so that it matches newMsg.
-func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
+func (c *Codec) decodeChanges(into reflect.Value, newMsg, oldMsg []byte) error {
 	fields, last := c.fieldsOf(into.Type()), protowire.Number(0)
-	for len(is) > 0 || len(was) > 0 {
-		number := min(firstField(is), firstField(was))
-		now, count := leading(is, number)
+	for len(newMsg) > 0 || len(oldMsg) > 0 {
+		number := min(firstField(newMsg), firstField(oldMsg))
+		now, count := leadingFields(newMsg, number)
 		before, countBefore := now, count
-		if !bytes.HasPrefix(was, now) || firstField(was[len(now):]) == number {
-			before, countBefore = leading(was, number)
+		if !bytes.HasPrefix(oldMsg, now) || firstField(oldMsg[len(now):]) == number {
+			before, countBefore = leadingFields(oldMsg, number)
 		}
 		if number <= last || int(number) >= len(fields) || fields[number] < 0 || count+countBefore == 0 {
-			return errIrregular
+			return errNonCanonical
 		}
-		is = is[len(now):]
-		was = was[len(before):]
+		newMsg = newMsg[len(now):]
+		oldMsg = oldMsg[len(before):]
 		last = number
 		if bytes.Equal(now, before) {
 			continue
 		}
 		var err error
 		switch field := into.Field(fields[number]); {
-		case count == 1 && countBefore == 1 && c.numbersFields(field.Type()):
-			err = c.decodeChanges(field, content(now), content(before))
+		case count == 1 && countBefore == 1 && c.isProtoStruct(field.Type()):
+			err = c.decodeChanges(field, fieldPayload(now), fieldPayload(before))
 		case count == countBefore && field.Kind() == reflect.Slice && field.Len() == count &&
-			c.numbersFields(field.Type().Elem()):
+			c.isProtoStruct(field.Type().Elem()):
 			err = c.decodeItems(field, now, before)
 		default:
 			field.SetZero()
 			if field.Kind() == reflect.Slice && count > 1 {
 				field.Grow(count)
 			}
-			err = into.Addr().Interface().(message).Unmarshal(now)
+			err = into.Addr().Interface().(protoMessage).Unmarshal(now)
 		}
 		if err != nil {
 			return err
@@ -95,34 +95,34 @@ func (c *Codec) decodeChanges(into reflect.Value, is, was []byte) error {
 }
 
 // decodeItems is like decodeChanges for a slice of structs whose length is unchanged. It allocates a new backing array.
-func (c *Codec) decodeItems(list reflect.Value, is, was []byte) error {
+func (c *Codec) decodeItems(list reflect.Value, newMsg, oldMsg []byte) error {
 	old := list.Slice(0, list.Len())
 	list.SetZero()
 	list.Grow(old.Len())
 	list.SetLen(old.Len())
 	reflect.Copy(list, old)
 	for i := range list.Len() {
-		_, _, n := protowire.ConsumeField(is)
-		_, _, m := protowire.ConsumeField(was)
-		if !bytes.Equal(is[:n], was[:m]) {
-			if err := c.decodeChanges(list.Index(i), content(is), content(was)); err != nil {
+		_, _, n := protowire.ConsumeField(newMsg)
+		_, _, m := protowire.ConsumeField(oldMsg)
+		if !bytes.Equal(newMsg[:n], oldMsg[:m]) {
+			if err := c.decodeChanges(list.Index(i), fieldPayload(newMsg), fieldPayload(oldMsg)); err != nil {
 				return err
 			}
 		}
-		is, was = is[n:], was[m:]
+		newMsg, oldMsg = newMsg[n:], oldMsg[m:]
 	}
 	return nil
 }
 
 // isProtoStruct reports whether t is a struct whose fields map directly to protobuf fields. Times and quantities do not
 // qualify.
-func (c *Codec) numbersFields(t reflect.Type) bool {
+func (c *Codec) isProtoStruct(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && len(c.fieldsOf(t)) > 0
 }
 
 // fieldsOf returns a table from protobuf field number to struct field index in t. Unused numbers map to -1.
 func (c *Codec) fieldsOf(t reflect.Type) []int {
-	fields, known := c.numbered[t]
+	fields, known := c.fieldIndexes[t]
 	if known {
 		return fields
 	}
@@ -136,7 +136,7 @@ func (c *Codec) fieldsOf(t reflect.Type) []int {
 			fields[number] = i
 		}
 	}
-	c.numbered[t] = fields
+	c.fieldIndexes[t] = fields
 	return fields
 }
 
@@ -150,7 +150,7 @@ func firstField(m []byte) protowire.Number {
 
 // leadingFields returns the consecutive fields with the given number at the start of m, and their count. A repeated
 // field occurs once per item.
-func leading(m []byte, number protowire.Number) (fields []byte, count int) {
+func leadingFields(m []byte, number protowire.Number) (fields []byte, count int) {
 	end := 0
 	for end < len(m) {
 		found, _, n := protowire.ConsumeField(m[end:])
@@ -163,7 +163,7 @@ func leading(m []byte, number protowire.Number) (fields []byte, count int) {
 }
 
 // fieldPayload returns the embedded message of a length-delimited protobuf field.
-func content(field []byte) []byte {
+func fieldPayload(field []byte) []byte {
 	_, _, n := protowire.ConsumeTag(field)
 	m, _ := protowire.ConsumeBytes(field[max(n, 0):])
 	return m

@@ -47,7 +47,7 @@ func TestStoredLeaseHasNoResourceVersion(t *testing.T) {
 	assert.Equal(t, "\x1a\x00\"\x00", string(value[len(value)-4:]))
 }
 
-func TestJSONThatSomebodyPutIntoEtcdHasItsType(t *testing.T) {
+func TestJSONValueDecodesToTypedObject(t *testing.T) {
 	value := `{"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "orders"}, "data": {"last": "4711"}}`
 	obj, err := Decode(ConfigMaps, []byte(value), 17)
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestJSONThatSomebodyPutIntoEtcdHasItsType(t *testing.T) {
 }
 
 // randomObject returns an object of resource r with randomly filled fields, nested a few levels deep.
-func filled(r *Resource, seed int64) Object {
+func randomObject(r *Resource, seed int64) Object {
 	obj := r.New()
 	if u, ok := obj.(*unstructured.Unstructured); ok {
 		u.SetName("x")
@@ -86,10 +86,10 @@ func filled(r *Resource, seed int64) Object {
 	return obj
 }
 
-func TestEveryResourceComesBackAsItWasStored(t *testing.T) {
+func TestEveryResourceRoundTrips(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(3) {
-			obj := filled(r, seed)
+			obj := randomObject(r, seed)
 			if r == StatefulSets {
 				SetDefaults(obj)
 			}
@@ -102,7 +102,7 @@ func TestEveryResourceComesBackAsItWasStored(t *testing.T) {
 	}
 }
 
-func TestStoredBytesAreWhatTheRealCodecReads(t *testing.T) {
+func TestStoredBytesMatchUpstreamEncoding(t *testing.T) {
 	value, err := Encode(testLease())
 	require.NoError(t, err)
 	var unknown runtime.Unknown
@@ -116,7 +116,7 @@ func TestStoredBytesAreWhatTheRealCodecReads(t *testing.T) {
 	assert.Equal(t, value[len(protobufMagic):], rewritten)
 }
 
-func TestWhatIsNotAStoredValueIsRefused(t *testing.T) {
+func TestDecodeRejectsMalformedValues(t *testing.T) {
 	pod, err := Encode(testPod())
 	require.NoError(t, err)
 	for _, value := range [][]byte{nil, []byte("k8s\x00"), []byte("hello"), pod, {'{'}} {
@@ -131,7 +131,7 @@ func TestWhatIsNotAStoredValueIsRefused(t *testing.T) {
 	})
 }
 
-func TestCodecSharesWhatItDecodedOnce(t *testing.T) {
+func TestCodecReturnsCachedObject(t *testing.T) {
 	codec := NewCodec()
 	value, err := Encode(testLease())
 	require.NoError(t, err)
@@ -149,7 +149,7 @@ func TestCodecSharesWhatItDecodedOnce(t *testing.T) {
 
 // The two sides of a split cluster, or a cluster and its restored snapshot, can assign the same revision to different
 // writes.
-func TestCodecNeverMixesWritesOfOneRevision(t *testing.T) {
+func TestCodecDistinguishesValuesWithSameRevision(t *testing.T) {
 	leases := make([][]byte, 8)
 	for i := range leases {
 		lease := testLease()
@@ -160,7 +160,7 @@ func TestCodecNeverMixesWritesOfOneRevision(t *testing.T) {
 		codec := NewCodec()
 		for range 200 {
 			which := rapid.IntRange(0, len(leases)-1).Draw(t, "value")
-			revision := rapid.Int64Range(1, 2*memoMax).Draw(t, "revision")
+			revision := rapid.Int64Range(1, 2*maxDecodeCacheSize).Draw(t, "revision")
 			obj, err := codec.Decode(Leases, leases[which], revision)
 			require.NoError(t, err)
 			require.Equal(t, "worker-"+strconv.Itoa(which), obj.GetName())
@@ -193,12 +193,12 @@ func TestUnknownKindsAreStoredAsJSON(t *testing.T) {
 }
 
 // Reusing unchanged fields from the previous version must give the same result as a full decode.
-func TestCodecMakesOfKnownPartsWhatDecodeMakesOfThem(t *testing.T) {
+func TestIncrementalDecodeMatchesFullDecode(t *testing.T) {
 	codec, revision := NewCodec(), int64(0)
 	for _, r := range Resources() {
 		var before Stored
 		for seed := range int64(12) {
-			obj := filled(r, seed/3)
+			obj := randomObject(r, seed/3)
 			obj.SetLabels(map[string]string{"a": strconv.Itoa(int(seed % 2))})
 			value, err := Encode(obj)
 			require.NoError(t, err)
@@ -229,7 +229,7 @@ func TestSameLabels(t *testing.T) {
 }
 
 // A user writes protobuf directly to etcd. Controllers rely on defaulting and validation and would panic without them.
-func TestAValueFromOutsideIsValidatedAndReadWithItsDefaults(t *testing.T) {
+func TestDirectEtcdWriteIsValidatedAndDefaulted(t *testing.T) {
 	const key = "/registry/controllers/default/web"
 	codec := NewCodec()
 	rc := &corev1.ReplicationController{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}

@@ -65,14 +65,14 @@ func ResourceFor(name string) *Resource {
 
 // resourceNamed returns the first resource that has the given name and passes the filter. Plural and singular names
 // take precedence over short names (client-go restmapper/shortcut.go).
-func resourceNamed(name string, fits func(*Resource) bool) *Resource {
-	for _, r := range mapped {
-		if (r.Plural == name || r.Singular == name) && fits(r) {
+func resourceNamed(name string, filter func(*Resource) bool) *Resource {
+	for _, r := range allResources {
+		if (r.Plural == name || r.Singular == name) && filter(r) {
 			return r
 		}
 	}
-	for _, r := range mapped {
-		if slices.Contains(r.ShortNames, name) && fits(r) {
+	for _, r := range allResources {
+		if slices.Contains(r.ShortNames, name) && filter(r) {
 			return r
 		}
 	}
@@ -120,7 +120,7 @@ func resourceOfGoType(obj Object) *Resource {
 	case *unstructured.Unstructured:
 		return nil // an unstructured object can belong to any resource
 	}
-	for _, r := range mapped {
+	for _, r := range allResources {
 		if reflect.TypeOf(r.zero) == reflect.TypeOf(obj) {
 			return r
 		}
@@ -134,7 +134,7 @@ func EventName(obj Object) string {
 	if r := ResourceOf(obj); r != nil {
 		singular = r.Singular
 	}
-	return nameOf(singular, obj.GetNamespace(), obj.GetName())
+	return formatEventName(singular, obj.GetNamespace(), obj.GetName())
 }
 
 // ResourceEventName is like EventName, but takes a resource, namespace and name. The namespace is ignored for
@@ -143,10 +143,10 @@ func ResourceEventName(r *Resource, namespace, name string) string {
 	if !r.Namespaced {
 		namespace = ""
 	}
-	return nameOf(r.Singular, namespace, name)
+	return formatEventName(r.Singular, namespace, name)
 }
 
-func nameOf(singular, namespace, name string) string {
+func formatEventName(singular, namespace, name string) string {
 	if namespace == "" {
 		return singular + "/" + name
 	}
@@ -181,7 +181,7 @@ func (k Key) String() string {
 
 // FindToleration returns the first toleration that tolerates the taint, or nil. It follows k8s.io/api/core/v1
 // toleration.go, without the comparison operators added in v1.35, which are off by default.
-func Tolerating(tolerations []corev1.Toleration, taint *corev1.Taint) *corev1.Toleration {
+func FindToleration(tolerations []corev1.Toleration, taint *corev1.Taint) *corev1.Toleration {
 	for i := range tolerations {
 		t := &tolerations[i]
 		if t.Effect != "" && t.Effect != taint.Effect || t.Key != "" && t.Key != taint.Key {

@@ -84,7 +84,7 @@ func NewUUID(s *sim.Stream) string {
 // sync.
 func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string {
 	hasher := fnv.New32a()
-	_, _ = hasher.Write([]byte(printed(*template))) // cannot fail: writing to a hash never returns an error
+	_, _ = hasher.Write([]byte(dumpForHash(*template))) // cannot fail: writing to a hash never returns an error
 	if collisionCount != nil {
 		var count [8]byte
 		binary.LittleEndian.PutUint32(count[:], uint32(*collisionCount))
@@ -95,9 +95,9 @@ func ComputeHash(template *corev1.PodTemplateSpec, collisionCount *int32) string
 
 // dumpForHash returns the text of an object that is hashed. The text lists every field of the type, so a release that
 // adds a field changes the hash. Fields added in v1.37 are removed when empty, so that hashes match those of v1.36.
-func printed(object any) string { return since137.Replace(dump.ForHash(object)) }
+func dumpForHash(object any) string { return v137FieldRemover.Replace(dump.ForHash(object)) }
 
-var since137 = strings.NewReplacer(
+var v137FieldRemover = strings.NewReplacer(
 	" EvictionResponders:([]v1.EvictionResponder)<nil>", "",
 	" Protocol:(*v1.HTTPProtocol)<nil>", "",
 	" Mode:(*v1.GRPCProbeMode)<nil>", "",
@@ -158,7 +158,7 @@ func ClaimName(pod *corev1.Pod, volume *corev1.Volume) (name string, generated b
 
 // CheckClaimOwner returns an error unless the pod controls the claim, as required for an ephemeral volume
 // (VolumeIsForPod in component-helpers storage/ephemeral/ephemeral.go).
-func OwnsClaim(pod *corev1.Pod, claim *corev1.PersistentVolumeClaim) error {
+func CheckClaimOwner(pod *corev1.Pod, claim *corev1.PersistentVolumeClaim) error {
 	if metav1.IsControlledBy(claim, pod) {
 		return nil
 	}

@@ -54,7 +54,7 @@ func storedTemplate(t *testing.T, text string) *corev1.PodTemplateSpec {
 }
 
 // The expected hashes were produced by kube-controller-manager v1.36.0 for these templates.
-func TestHashesAreThoseOfARealCluster(t *testing.T) {
+func TestTemplateHashesMatchRealCluster(t *testing.T) {
 	assert.Equal(t, "5cbc979cf6", ComputeHash(storedTemplate(t, webTemplate), nil))
 	assert.Equal(t, "67b8679cbb", ComputeHash(storedTemplate(t, cartTemplate), nil))
 	data, err := RevisionData(storedTemplate(t, dbTemplate))

@@ -23,16 +23,16 @@ import (
 )
 
 // specAndStatus returns the Spec and Status fields of obj. It returns the zero Value for a field that the type lacks.
-func parts(obj Object) (spec, status reflect.Value) {
+func specAndStatus(obj Object) (spec, status reflect.Value) {
 	r := resourceOfGoType(obj)
 	if r == nil {
 		return spec, status
 	}
-	if r.spec > 0 {
-		spec = reflect.ValueOf(obj).Elem().Field(r.spec)
+	if r.specIndex > 0 {
+		spec = reflect.ValueOf(obj).Elem().Field(r.specIndex)
 	}
-	if r.status > 0 {
-		status = reflect.ValueOf(obj).Elem().Field(r.status)
+	if r.statusIndex > 0 {
+		status = reflect.ValueOf(obj).Elem().Field(r.statusIndex)
 	}
 	return spec, status
 }
@@ -40,10 +40,10 @@ func parts(obj Object) (spec, status reflect.Value) {
 // PrepareForCreate applies the resource's create strategy (pkg/registry/*/strategy.go, v1.36): it clears the status and
 // sets the generation to 1 for kinds that track it. obj must already have its name and UID.
 func PrepareForCreate(obj Object) {
-	if _, status := parts(obj); status.IsValid() && resourceOfGoType(obj) != Nodes {
+	if _, status := specAndStatus(obj); status.IsValid() && resourceOfGoType(obj) != Nodes {
 		status.SetZero()
 	}
-	if countsGenerations(obj) {
+	if tracksGeneration(obj) {
 		obj.SetGeneration(1)
 	}
 	switch o := obj.(type) {
@@ -68,15 +68,15 @@ func PrepareForCreate(obj Object) {
 	case *corev1.PersistentVolumeClaim:
 		o.Status.Phase = corev1.ClaimPending
 	case *unstructured.Unstructured:
-		if crd.Is(o) {
+		if crd.IsDefinition(o) {
 			delete(o.Object, "status")
-			noteStored(o)
+			recordStoredVersion(o)
 		}
 	}
 }
 
 // tracksGeneration reports whether a spec change increments the generation of objects of this kind.
-func countsGenerations(obj Object) bool {
+func tracksGeneration(obj Object) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod, *appsv1.Deployment, *appsv1.ReplicaSet, *appsv1.StatefulSet, *appsv1.DaemonSet, *batchv1.Job,
 		*policyv1.PodDisruptionBudget, *discoveryv1.EndpointSlice, *schedulingv1.PriorityClass, *batchv1.CronJob,
@@ -85,7 +85,7 @@ func countsGenerations(obj Object) bool {
 		*flowcontrolv1.PriorityLevelConfiguration:
 		return true
 	case *unstructured.Unstructured:
-		return crd.Is(o)
+		return crd.IsDefinition(o)
 	}
 	return false
 }
@@ -170,11 +170,11 @@ func generateSelector(j *batchv1.Job) {
 
 // prefixedJobLabelsMinor is the first minor release in which a Job also gets generated labels with the
 // batch.kubernetes.io/ prefix and uses them in its selector (pkg/registry/batch/job/strategy.go, v1.27).
-const prefixedJobLabels = 27
+const prefixedJobLabelsMinor = 27
 
 // useLegacyJobLabels rewrites the labels and selector added by generateSelector to the unprefixed form used before
 // v1.27.
-func withoutPrefixedLabels(j *batchv1.Job) {
+func useLegacyJobLabels(j *batchv1.Job) {
 	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector {
 		return
 	}
@@ -213,8 +213,8 @@ func setTemplateGeneration(d *appsv1.DaemonSet, n int64) {
 // v1.36). A status update cannot change the spec, other updates cannot change the status, and a spec change increments
 // the generation. obj must already have old's generation.
 func PrepareForUpdate(obj, old Object, subresource string) {
-	spec, status := parts(obj)
-	wasSpec, wasStatus := parts(old)
+	spec, status := specAndStatus(obj)
+	wasSpec, wasStatus := specAndStatus(old)
 	switch {
 	case subresource == "approval": // approving a CertificateSigningRequest changes its status conditions
 		return
@@ -267,21 +267,21 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 			o.Generation++
 		}
 	case *unstructured.Unstructured:
-		if crd.Is(o) {
+		if crd.IsDefinition(o) {
 			was := old.(*unstructured.Unstructured)
 			o.Object["status"] = runtime.DeepCopyJSONValue(was.Object["status"])
-			noteStored(o)
-			bump(o, o.Object["spec"], was.Object["spec"])
+			recordStoredVersion(o)
+			bumpGeneration(o, o.Object["spec"], was.Object["spec"])
 		}
 	}
-	if spec.IsValid() && countsGenerations(obj) {
-		bump(obj, spec.Addr().Interface(), wasSpec.Addr().Interface())
+	if spec.IsValid() && tracksGeneration(obj) {
+		bumpGeneration(obj, spec.Addr().Interface(), wasSpec.Addr().Interface())
 	}
 }
 
 // bumpGeneration increments obj's generation if its spec has changed. Objects with generation 0, such as pods in older
 // releases, do not track it.
-func bump(obj Object, spec, was any) {
+func bumpGeneration(obj Object, spec, was any) {
 	if obj.GetGeneration() > 0 && !equality.Semantic.DeepEqual(spec, was) {
 		obj.SetGeneration(obj.GetGeneration() + 1)
 	}
@@ -299,20 +299,20 @@ func prepareStatusUpdate(obj, old Object) {
 	case *appsv1.Deployment:
 		o.Labels = old.GetLabels()
 	case *unstructured.Unstructured:
-		if crd.Is(o) {
+		if crd.IsDefinition(o) {
 			o.Object["spec"] = runtime.DeepCopyJSONValue(old.(*unstructured.Unstructured).Object["spec"])
 		}
 	}
 }
 
 // recordStoredVersion adds a CRD's current storage version to its status.storedVersions.
-func noteStored(o *unstructured.Unstructured) {
-	d, _, err := crd.Read(o)
+func recordStoredVersion(o *unstructured.Unstructured) {
+	d, _, err := crd.Parse(o)
 	if err != nil {
 		return // validation reports the malformed CRD later
 	}
-	if stored := d.Stored(); stored != "" && !slices.Contains(d.Status.StoredVersions, stored) {
+	if stored := d.StorageVersion(); stored != "" && !slices.Contains(d.Status.StoredVersions, stored) {
 		versions := append(d.Status.StoredVersions, stored)
-		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions") // cannot fail: crd.Read has just parsed the status
+		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions") // cannot fail: crd.Parse has just parsed the status
 	}
 }

@@ -20,56 +20,56 @@ import (
 // Rarely used resources. Their objects are stored but no component acts on them, and they have no overhead until a
 // client requests them.
 var (
-	MutatingAdmissionPolicies = rare[admissionv1.MutatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
+	MutatingAdmissionPolicies = defineRare[admissionv1.MutatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
 		Resource{Plural: "mutatingadmissionpolicies", Categories: []string{"api-extensions"}})
-	MutatingAdmissionPolicyBindings = rare[admissionv1.MutatingAdmissionPolicyBinding]("admissionregistration.k8s.io/v1",
+	MutatingAdmissionPolicyBindings = defineRare[admissionv1.MutatingAdmissionPolicyBinding]("admissionregistration.k8s.io/v1",
 		Resource{Categories: []string{"api-extensions"}})
-	ValidatingAdmissionPolicies = rare[admissionv1.ValidatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
-		Resource{Plural: "validatingadmissionpolicies", Categories: []string{"api-extensions"}, Sub: []string{"status"}})
-	ValidatingAdmissionPolicyBindings = rare[admissionv1.ValidatingAdmissionPolicyBinding](
+	ValidatingAdmissionPolicies = defineRare[admissionv1.ValidatingAdmissionPolicy]("admissionregistration.k8s.io/v1",
+		Resource{Plural: "validatingadmissionpolicies", Categories: []string{"api-extensions"}, Subresources: []string{"status"}})
+	ValidatingAdmissionPolicyBindings = defineRare[admissionv1.ValidatingAdmissionPolicyBinding](
 		"admissionregistration.k8s.io/v1", Resource{Categories: []string{"api-extensions"}})
-	ClusterTrustBundles    = rare[certificatesv1.ClusterTrustBundle]("certificates.k8s.io/v1", Resource{})
-	PodCertificateRequests = rare[certificatesv1.PodCertificateRequest]("certificates.k8s.io/v1", Resource{
-		Namespaced: true, Sub: []string{"status"}})
-	IPAddresses = rare[networkingv1.IPAddress]("networking.k8s.io/v1", Resource{Plural: "ipaddresses",
+	ClusterTrustBundles    = defineRare[certificatesv1.ClusterTrustBundle]("certificates.k8s.io/v1", Resource{})
+	PodCertificateRequests = defineRare[certificatesv1.PodCertificateRequest]("certificates.k8s.io/v1", Resource{
+		Namespaced: true, Subresources: []string{"status"}})
+	IPAddresses = defineRare[networkingv1.IPAddress]("networking.k8s.io/v1", Resource{Plural: "ipaddresses",
 		ShortNames: []string{"ip"}})
-	ServiceCIDRs         = rare[networkingv1.ServiceCIDR]("networking.k8s.io/v1", Resource{Sub: []string{"status"}})
-	CSIStorageCapacities = rare[storagev1.CSIStorageCapacity]("storage.k8s.io/v1", Resource{
+	ServiceCIDRs         = defineRare[networkingv1.ServiceCIDR]("networking.k8s.io/v1", Resource{Subresources: []string{"status"}})
+	CSIStorageCapacities = defineRare[storagev1.CSIStorageCapacity]("storage.k8s.io/v1", Resource{
 		Plural: "csistoragecapacities", Namespaced: true})
-	VolumeAttributesClasses = rare[storagev1.VolumeAttributesClass]("storage.k8s.io/v1", Resource{
+	VolumeAttributesClasses = defineRare[storagev1.VolumeAttributesClass]("storage.k8s.io/v1", Resource{
 		Plural: "volumeattributesclasses", ShortNames: []string{"vac"}})
-	DeviceClasses    = rare[resourcev1.DeviceClass]("resource.k8s.io/v1", Resource{Plural: "deviceclasses"})
-	DeviceTaintRules = rare[resourcev1.DeviceTaintRule]("resource.k8s.io/v1", Resource{Sub: []string{"status"}})
-	ResourceClaims   = rare[resourcev1.ResourceClaim]("resource.k8s.io/v1", Resource{Namespaced: true,
-		Sub: []string{"status"}})
-	ResourceClaimTemplates   = rare[resourcev1.ResourceClaimTemplate]("resource.k8s.io/v1", Resource{Namespaced: true})
-	ResourceSlices           = rare[resourcev1.ResourceSlice]("resource.k8s.io/v1", Resource{})
-	StorageVersionMigrations = rare[migrationv1.StorageVersionMigration]("storagemigration.k8s.io/v1", Resource{
-		Sub: []string{"status"}})
+	DeviceClasses    = defineRare[resourcev1.DeviceClass]("resource.k8s.io/v1", Resource{Plural: "deviceclasses"})
+	DeviceTaintRules = defineRare[resourcev1.DeviceTaintRule]("resource.k8s.io/v1", Resource{Subresources: []string{"status"}})
+	ResourceClaims   = defineRare[resourcev1.ResourceClaim]("resource.k8s.io/v1", Resource{Namespaced: true,
+		Subresources: []string{"status"}})
+	ResourceClaimTemplates   = defineRare[resourcev1.ResourceClaimTemplate]("resource.k8s.io/v1", Resource{Namespaced: true})
+	ResourceSlices           = defineRare[resourcev1.ResourceSlice]("resource.k8s.io/v1", Resource{})
+	StorageVersionMigrations = defineRare[migrationv1.StorageVersionMigration]("storagemigration.k8s.io/v1", Resource{
+		Subresources: []string{"status"}})
 
 	// Kinds that have no Go type in k8s.io/api, or whose type has been removed from it.
-	PodSecurityPolicies = untyped("policy/v1beta1", "PodSecurityPolicy",
+	PodSecurityPolicies = defineUnstructured("policy/v1beta1", "PodSecurityPolicy",
 		Resource{Plural: "podsecuritypolicies", ShortNames: []string{"psp"}})
-	CustomResourceDefinitions = untyped("apiextensions.k8s.io/v1", "CustomResourceDefinition",
+	CustomResourceDefinitions = defineUnstructured("apiextensions.k8s.io/v1", "CustomResourceDefinition",
 		Resource{Plural: "customresourcedefinitions", ShortNames: []string{"crd", "crds"},
 			Prefix: "/registry/apiextensions.k8s.io/customresourcedefinitions/", Categories: []string{"api-extensions"},
-			Sub: []string{"status"}})
-	APIServices = untyped("apiregistration.k8s.io/v1", "APIService",
+			Subresources: []string{"status"}})
+	APIServices = defineUnstructured("apiregistration.k8s.io/v1", "APIService",
 		Resource{Plural: "apiservices", Prefix: "/registry/apiregistration.k8s.io/apiservices/",
-			Categories: []string{"api-extensions"}, Sub: []string{"status"}})
+			Categories: []string{"api-extensions"}, Subresources: []string{"status"}})
 )
 
 // defineRare is like defineResource, but marks the resource as rarely used.
-func rare[T any, P interface {
+func defineRare[T any, P interface {
 	*T
 	Object
 }](apiVersion string, r Resource) *Resource {
 	r.Rare = true
-	return define[T, P](apiVersion, r)
+	return defineResource[T, P](apiVersion, r)
 }
 
 // defineUnstructured is like defineRare for a resource whose objects have no Go type.
-func untyped(apiVersion, kind string, r Resource) *Resource {
+func defineUnstructured(apiVersion, kind string, r Resource) *Resource {
 	gvk := schema.FromAPIVersionAndKind(apiVersion, kind)
 	r.Rare = true
 	r.New = func() Object {
@@ -77,7 +77,7 @@ func untyped(apiVersion, kind string, r Resource) *Resource {
 		u.SetGroupVersionKind(gvk)
 		return u
 	}
-	return complete(apiVersion, kind, r)
+	return completeResource(apiVersion, kind, r)
 }
 
 // CustomResource returns the Resource for one version of a CustomResourceDefinition.
@@ -86,23 +86,23 @@ func CustomResource(d *crd.Definition, v *crd.Version) *Resource {
 	r := Resource{Plural: n.Plural, ShortNames: n.ShortNames, Categories: n.Categories, Definition: d, Version: v,
 		Namespaced: d.Spec.Scope == "Namespaced", Prefix: "/registry/" + d.Spec.Group + "/" + n.Plural + "/"}
 	if s := v.Subresources; s != nil && s.Status != nil {
-		r.Sub = []string{"status"}
+		r.Subresources = []string{"status"}
 	}
 	if s := v.Subresources; s != nil && s.Scale != nil {
-		r.Sub = append(r.Sub, "scale")
+		r.Subresources = append(r.Subresources, "scale")
 	}
-	custom := untyped(d.Spec.Group+"/"+v.Name, n.Kind, r)
+	custom := defineUnstructured(d.Spec.Group+"/"+v.Name, n.Kind, r)
 	custom.Singular = n.Singular
 	return custom
 }
 
 // hasStatus reports whether a custom resource has the status subresource.
-func (r *Resource) hasStatus() bool { return r.HasSub("status") }
+func (r *Resource) hasStatus() bool { return r.HasSubresource("status") }
 
 // prepareCustomResource applies a custom resource's strategy and schema before a create (old is nil) or an update
 // (apiextensions-apiserver pkg/registry/customresource/strategy.go, v0.36). It converts u to the storage version,
 // prunes unknown fields, applies defaults and returns any validation errors.
-func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource string) field.ErrorList {
+func (r *Resource) prepareCustomResource(u, old *unstructured.Unstructured, subresource string) field.ErrorList {
 	switch {
 	case old == nil:
 		if r.hasStatus() {
@@ -129,29 +129,29 @@ func (r *Resource) beforeCustom(u, old *unstructured.Unstructured, subresource s
 			u.SetGeneration(old.GetGeneration() + 1)
 		}
 	}
-	u.SetAPIVersion(r.GVK.Group + "/" + r.Definition.Stored())
+	u.SetAPIVersion(r.GVK.Group + "/" + r.Definition.StorageVersion())
 	schema := r.Version.Schema
 	if schema == nil {
 		return nil
 	}
-	r.Conform(u)
-	wrong := schema.OpenAPIV3Schema.Validate(u.Object, nil)
+	r.DefaultAndPrune(u)
+	errs := schema.OpenAPIV3Schema.Validate(u.Object, nil)
 	for i := range r.Definition.Spec.Versions {
 		if v := &r.Definition.Spec.Versions[i]; v.Storage && v.Name != r.Version.Name {
-			(&Resource{Version: v}).Conform(u)
+			(&Resource{Version: v}).DefaultAndPrune(u)
 		}
 	}
-	return wrong
+	return errs
 }
 
 // DefaultAndPrune applies a custom resource's schema defaults and removes the fields that the schema does not define.
 // It returns the paths of the removed fields. Built-in objects are left unchanged.
-func (r *Resource) Conform(obj Object) (unknown []string) {
+func (r *Resource) DefaultAndPrune(obj Object) (unknown []string) {
 	u, ok := obj.(*unstructured.Unstructured)
 	if !ok || r.Version == nil || r.Version.Schema == nil {
 		return nil
 	}
-	r.Version.Schema.OpenAPIV3Schema.Fill(u.Object)
+	r.Version.Schema.OpenAPIV3Schema.ApplyDefaults(u.Object)
 	return r.Version.Schema.OpenAPIV3Schema.Prune(u.Object, true, "")
 }
 

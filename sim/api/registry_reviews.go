@@ -11,28 +11,28 @@ import (
 // Review resources. Creating one stores nothing: the API server returns the object with the result in its status
 // (pkg/registry/{authentication,authorization}, v1.36).
 var (
-	SelfSubjectReviews        = review[authenticationv1.SelfSubjectReview]("authentication.k8s.io/v1", false)
-	TokenReviews              = review[authenticationv1.TokenReview]("authentication.k8s.io/v1", false)
-	LocalSubjectAccessReviews = review[authorizationv1.LocalSubjectAccessReview]("authorization.k8s.io/v1", true)
-	SelfSubjectAccessReviews  = review[authorizationv1.SelfSubjectAccessReview]("authorization.k8s.io/v1", false)
-	SelfSubjectRulesReviews   = review[authorizationv1.SelfSubjectRulesReview]("authorization.k8s.io/v1", false)
-	SubjectAccessReviews      = review[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
+	SelfSubjectReviews        = defineReview[authenticationv1.SelfSubjectReview]("authentication.k8s.io/v1", false)
+	TokenReviews              = defineReview[authenticationv1.TokenReview]("authentication.k8s.io/v1", false)
+	LocalSubjectAccessReviews = defineReview[authorizationv1.LocalSubjectAccessReview]("authorization.k8s.io/v1", true)
+	SelfSubjectAccessReviews  = defineReview[authorizationv1.SelfSubjectAccessReview]("authorization.k8s.io/v1", false)
+	SelfSubjectRulesReviews   = defineReview[authorizationv1.SelfSubjectRulesReview]("authorization.k8s.io/v1", false)
+	SubjectAccessReviews      = defineReview[authorizationv1.SubjectAccessReview]("authorization.k8s.io/v1", false)
 )
 
 // ComponentStatuses is a virtual resource: the API server computes its objects on each request.
-var ComponentStatuses = define[corev1.ComponentStatus]("v1", Resource{Plural: "componentstatuses",
-	ShortNames: []string{"cs"}, Modelled: true})
+var ComponentStatuses = defineResource[corev1.ComponentStatus]("v1", Resource{Plural: "componentstatuses",
+	ShortNames: []string{"cs"}, Modeled: true})
 
 // allResources lists every built-in resource, both stored and virtual.
-var mapped = slices.Concat(resources[:], []*Resource{ComponentStatuses, SelfSubjectReviews, TokenReviews,
+var allResources = slices.Concat(resources[:], []*Resource{ComponentStatuses, SelfSubjectReviews, TokenReviews,
 	LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews})
 
 // Reviews returns the review resources, such as TokenReviews and SubjectAccessReviews.
-func Reviews() []*Resource { return mapped[len(resources)+1:] }
+func Reviews() []*Resource { return allResources[len(resources)+1:] }
 
-func review[T any, P interface {
+func defineReview[T any, P interface {
 	*T
 	Object
 }](apiVersion string, namespaced bool) *Resource {
-	return define[T, P](apiVersion, Resource{Review: true, Modelled: true, Namespaced: namespaced})
+	return defineResource[T, P](apiVersion, Resource{Review: true, Modeled: true, Namespaced: namespaced})
 }

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestResourcesAreFoundByWhatUsersType(t *testing.T) {
+func TestResourceForAcceptsKubectlNames(t *testing.T) {
 	for typed, want := range map[string]*Resource{ // any order: each case is checked independently
 		"po": Pods, "pod": Pods, "pods": Pods, "Pod": Pods, "deploy": Deployments, "deployments.apps": Deployments,
 		"deployment.v1.apps": Deployments, "deployments.app": Deployments, "svc": Services, "ep": Endpoints, "no": Nodes,
@@ -34,14 +34,14 @@ func TestResourcesAreFoundByWhatUsersType(t *testing.T) {
 	}
 }
 
-func TestWhatNothingActsOnIsWarnedOf(t *testing.T) {
+func TestUnmodeledResourcesHaveWarning(t *testing.T) {
 	assert.Equal(t, "ksim only stores a FlowSchema: requests do not queue by it", FlowSchemas.Warning())
 	for _, data := range []*Resource{Pods, ConfigMaps, Secrets, Roles, StorageClasses, PriorityClasses, PodTemplates} {
 		assert.Empty(t, data.Warning(), data.Plural)
 	}
 }
 
-func TestAllIsWhatKubectlGetAllLists(t *testing.T) {
+func TestCategoryAllMatchesKubectlGetAll(t *testing.T) {
 	var names []string
 	for _, r := range ResourcesIn("all") {
 		names = append(names, r.Plural)
@@ -50,7 +50,7 @@ func TestAllIsWhatKubectlGetAllLists(t *testing.T) {
 		"statefulsets", "horizontalpodautoscalers", "cronjobs", "jobs"}, names)
 }
 
-func TestKeysAreThoseOfARealCluster(t *testing.T) {
+func TestEtcdKeysMatchRealCluster(t *testing.T) {
 	assert.Equal(t, "/registry/pods/default/web-1", Pods.Key("default", "web-1"))
 	assert.Equal(t, "/registry/minions/worker-1", Nodes.Key("", "worker-1"))
 	assert.Equal(t, "/registry/services/specs/default/web", Services.Key("default", "web"))
@@ -79,7 +79,7 @@ func TestEveryResourceIsFoundByAllItsNames(t *testing.T) {
 	}
 }
 
-func TestObjectsAreNamedAsTheTraceNamesThem(t *testing.T) {
+func TestEventNameMatchesTraceFormat(t *testing.T) {
 	pod := &corev1.Pod{}
 	pod.Name = "web-1"
 	pod.Namespace = "default"
@@ -94,7 +94,7 @@ func TestObjectsAreNamedAsTheTraceNamesThem(t *testing.T) {
 	assert.Equal(t, int64(0), Revision(other))
 }
 
-func TestReleasesServeTheVersionsThatTheyHave(t *testing.T) {
+func TestAPIVersionsAreServedInExpectedReleases(t *testing.T) {
 	for _, row := range []struct {
 		apiVersion, kind string
 		first, last      int // first and last minor release; last is 0 if the newest release still serves it
@@ -111,27 +111,27 @@ func TestReleasesServeTheVersionsThatTheyHave(t *testing.T) {
 		{"apiextensions.k8s.io/v1", "CustomResourceDefinition", 16, 0}, {"resource.k8s.io/v1", "ResourceClaim", 34, 0},
 		{"v1", "Pod", 11, 0},
 	} {
-		first, last, ok := Since(schema.FromAPIVersionAndKind(row.apiVersion, row.kind))
+		first, last, ok := ServedRange(schema.FromAPIVersionAndKind(row.apiVersion, row.kind))
 		assert.True(t, ok, row)
 		assert.Equal(t, [2]int{row.first, row.last}, [2]int{first, last}, row)
 	}
-	_, _, ok := Since(schema.FromAPIVersionAndKind("v1", "Deployment"))
+	_, _, ok := ServedRange(schema.FromAPIVersionAndKind("v1", "Deployment"))
 	assert.False(t, ok)
 }
 
-func TestWhatAReleaseDoesNotServeIsNotFound(t *testing.T) {
+func TestUnservedResourcesAreNotFound(t *testing.T) {
 	assert.Same(t, Deployments, ReleaseOf(15).ResourceFor("deployments.extensions"))
 	assert.Nil(t, ReleaseOf(16).ResourceFor("deployments.extensions"))
 	assert.Nil(t, ReleaseOf(16).ResourceFor("endpointslices"))
 	assert.Same(t, EndpointSlices, ReleaseOf(17).ResourceFor("endpointslices"))
 	assert.Same(t, PodSecurityPolicies, ReleaseOf(24).ResourceFor("psp"))
 	assert.Nil(t, ReleaseOf(25).ResourceFor("psp"))
-	assert.Equal(t, "policy/v1beta1", ReleaseOf(20).Shown(PodDisruptionBudgets))
-	assert.Equal(t, "policy/v1", ReleaseOf(21).Shown(PodDisruptionBudgets))
-	assert.Equal(t, "autoscaling/v2beta2", ReleaseOf(20).Shown(HorizontalPodAutoscalers))
+	assert.Equal(t, "policy/v1beta1", ReleaseOf(20).DisplayVersion(PodDisruptionBudgets))
+	assert.Equal(t, "policy/v1", ReleaseOf(21).DisplayVersion(PodDisruptionBudgets))
+	assert.Equal(t, "autoscaling/v2beta2", ReleaseOf(20).DisplayVersion(HorizontalPodAutoscalers))
 }
 
-func TestOlderVersionsAreDefaultedAsTheyWere(t *testing.T) {
+func TestOlderAPIVersionsKeepTheirDefaults(t *testing.T) {
 	read := func(apiVersion, kind, rest string) Object {
 		m := ReleaseOf(15).Mapping(schema.FromAPIVersionAndKind(apiVersion, kind))
 		require.NotNil(t, m)

@@ -26,7 +26,7 @@ const ConfirmedMinor = 37
 type Release struct {
 	Minor, Patch int
 
-	Bundled
+	BundledImages
 	NodeLifecycleFacts
 	KubeletFacts
 	SchedulerFacts
@@ -35,7 +35,7 @@ type Release struct {
 	KubeadmFacts
 	WorkloadFacts
 	KubectlFacts
-	Repairs
+	BugFixes
 }
 
 // ParseRelease parses a version such as v1.36, 1.36 or v1.36.2. The error lists the supported versions.
@@ -49,7 +49,7 @@ func ParseRelease(text string) (*Release, error) {
 		}
 		if err == nil && parts[0] == "1" && OldestMinor <= minor && minor <= NewestMinor && patch >= 0 {
 			if len(parts) == 2 {
-				patch = usualPatch(minor)
+				patch = defaultPatch(minor)
 			}
 			return releaseOf(minor, patch), nil
 		}
@@ -61,16 +61,18 @@ func ParseRelease(text string) (*Release, error) {
 // defaultPatch returns the patch release used when only a minor is given. It is 0, unless the .0 release had a
 // regression that would make scenarios end differently than on nearly all real clusters of that minor; then it is the
 // first fixed patch.
-func usualPatch(minor int) int { return since(minor, 0, at(27, 9), at(28, 5), at(29, 0)) }
+func defaultPatch(minor int) int {
+	return valueForMinor(minor, 0, fromMinor(27, 9), fromMinor(28, 5), fromMinor(29, 0))
+}
 
 // ReleaseOf returns the release for a supported minor version, at its default patch level.
-func ReleaseOf(minor int) *Release { return releaseOf(minor, usualPatch(minor)) }
+func ReleaseOf(minor int) *Release { return releaseOf(minor, defaultPatch(minor)) }
 
 func releaseOf(minor, patch int) *Release {
 	r := &Release{
 		Minor:              minor,
 		Patch:              patch,
-		Bundled:            bundled[minor-OldestMinor],
+		BundledImages:      bundledImages[minor-OldestMinor],
 		NodeLifecycleFacts: nodeLifecycleFacts(minor),
 		KubeletFacts:       kubeletFacts(minor),
 		SchedulerFacts:     schedulerFacts(minor),
@@ -83,36 +85,36 @@ func releaseOf(minor, patch int) *Release {
 	// Fixed in v1.27.9 and v1.28.5 by Kubernetes PRs 121921 and 121920 (CHANGELOG-1.27, CHANGELOG-1.28). Before v1.27,
 	// StatefulSet pods never reached Succeeded (see DeletedPodsAreTerminal).
 	r.StatefulSetReplacesSucceeded = minor >= 29 || minor == 28 && patch >= 5 || minor == 27 && patch >= 9
-	r.Repairs = repairsOf(minor, patch)
+	r.BugFixes = bugFixesOf(minor, patch)
 	return r
 }
 
 // BugFixes records which reported upstream bugs are fixed in a release. Many of the fixes shipped in patch releases.
-type Repairs struct {
-	CancelsToleratedEviction bool // a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
-	ReadyAwaitsStartup       bool // a container without a readiness probe is not ready until it has started
-	StartupProbeSyncsPod     bool // a startup probe result takes effect immediately, not at the pod's next sync
-	JobDeadlineRequeued      bool // every Job sync, not just the first, requeues the Job for its deadline
-	LateFinalizersNoticed    bool // the garbage collector handles finalizers that are added after deletion has begun
-	StatefulSetHealthyIsAged bool // a StatefulSet pod counts as healthy only after minReadySeconds
-	LastEndpointRemoved      bool // the last API server removes its address from the kubernetes Service on shutdown
+type BugFixes struct {
+	CancelsToleratedEviction      bool // a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
+	ReadyAwaitsStartup            bool // a container without a readiness probe is not ready until it has started
+	StartupProbeSyncsPod          bool // a startup probe result takes effect immediately, not at the pod's next sync
+	JobDeadlineRequeued           bool // every Job sync, not just the first, requeues the Job for its deadline
+	LateFinalizersNoticed         bool // the garbage collector handles finalizers that are added after deletion has begun
+	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
+	LastEndpointRemoved           bool // the last API server removes its address from the kubernetes Service on shutdown
 }
 
-func repairsOf(minor, patch int) Repairs {
-	from := func(first int, backports ...change[int]) bool {
-		return minor >= first || slices.ContainsFunc(backports, func(c change[int]) bool {
+func bugFixesOf(minor, patch int) BugFixes {
+	from := func(first int, backports ...versionedValue[int]) bool {
+		return minor >= first || slices.ContainsFunc(backports, func(c versionedValue[int]) bool {
 			return minor == c.minor && patch >= c.value
 		})
 	}
 	// The PR numbers refer to kubernetes/kubernetes. The fixed releases come from the changelogs.
-	return Repairs{
-		CancelsToleratedEviction: from(19, at(16, 15), at(17, 12), at(18, 9)), // fixed by Kubernetes PR 93722
-		ReadyAwaitsStartup:       from(19, at(18, 6)),                         // fixed by Kubernetes PR 92196
-		StartupProbeSyncsPod:     from(21),                                    // fixed by Kubernetes PR 98376
-		JobDeadlineRequeued:      from(25, at(22, 12), at(23, 9), at(24, 3)),  // fixed by Kubernetes PR 110294
-		LateFinalizersNoticed:    from(16),                                    // fixed by Kubernetes PR 81081; release inferred from its date
-		StatefulSetHealthyIsAged: from(34),                                    // fixed by Kubernetes PR 130909
-		LastEndpointRemoved:      from(28),                                    // fixed by Kubernetes PR 116685
+	return BugFixes{
+		CancelsToleratedEviction:      from(19, fromMinor(16, 15), fromMinor(17, 12), fromMinor(18, 9)), // fixed by Kubernetes PR 93722
+		ReadyAwaitsStartup:            from(19, fromMinor(18, 6)),                                       // fixed by Kubernetes PR 92196
+		StartupProbeSyncsPod:          from(21),                                                         // fixed by Kubernetes PR 98376
+		JobDeadlineRequeued:           from(25, fromMinor(22, 12), fromMinor(23, 9), fromMinor(24, 3)),  // fixed by Kubernetes PR 110294
+		LateFinalizersNoticed:         from(16),                                                         // fixed by Kubernetes PR 81081; release inferred from its date
+		StatefulSetHealthUsesMinReady: from(34),                                                         // fixed by Kubernetes PR 130909
+		LastEndpointRemoved:           from(28),                                                         // fixed by Kubernetes PR 116685
 	}
 }
 
@@ -124,7 +126,7 @@ func (r *Release) MinorVersion() string { return fmt.Sprintf("v1.%d", r.Minor) }
 
 // Name returns the shortest version string that identifies the release, such as v1.36, v1.36.2 or v1.28.0.
 func (r *Release) Name() string {
-	if r.Patch == usualPatch(r.Minor) {
+	if r.Patch == defaultPatch(r.Minor) {
 		return r.MinorVersion()
 	}
 	return r.Version()
@@ -137,11 +139,11 @@ func (r *Release) EtcdVersion() string {
 }
 
 // BundledImages holds the tags of the images that kubeadm installs.
-type Bundled struct{ Etcd, CoreDNS, Pause string }
+type BundledImages struct{ Etcd, CoreDNS, Pause string }
 
 // bundledImages has one row per minor release, starting at v1.11. Source: cmd/kubeadm/app/constants/constants.go of
 // each release.
-var bundled = [...]Bundled{
+var bundledImages = [...]BundledImages{
 	{"3.2.18", "1.1.3", "3.1"}, // Kubernetes v1.11
 	{"3.2.24", "1.2.2", "3.1"},
 	{"3.2.24", "1.2.6", "3.1"},
@@ -184,7 +186,7 @@ type NodeLifecycleFacts struct {
 	OutOfServiceTaint        bool // PodGC honors the node.kubernetes.io/out-of-service taint
 	PodGCQuarantine          bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
 	PodGCMarksFailed         bool // PodGC sets a pod's phase to Failed before deleting it
-	LateNodePods             bool // pods bound to an already unreachable node are handled, and marking pods not ready is retried
+	HandlesLateBoundPods     bool // pods bound to an already unreachable node are handled, and marking pods not ready is retried
 	NodeNotReadyPodEvents    bool // NodeNotReady Events are also emitted for the pods of an unreachable node
 	DisruptionExclusionLabel bool // the node.kubernetes.io/exclude-disruption label is honored
 	MasterNamesExcluded      bool // nodes with "master" names are excluded from their zone's health calculation
@@ -195,7 +197,7 @@ type NodeLifecycleFacts struct {
 func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 	return NodeLifecycleFacts{
 		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
-		NodeMonitorGracePeriod: since(minor, 40*time.Second, at(32, 50*time.Second)),
+		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, fromMinor(32, 50*time.Second)),
 		// Source: pkg/controller/nodelifecycle/node_lifecycle_controller.go in v1.33 and v1.34.
 		TaintOneTickLate: minor <= 33,
 		// Beta in v1.12, GA in v1.17. Source: pkg/features/kube_features.go in v1.11 and v1.12.
@@ -217,7 +219,7 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 		PodGCMarksFailed: minor >= 26,
 		// Source: podUpdateQueue and nodesToRetry in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.16 and
 		// v1.17.
-		LateNodePods: minor >= 17,
+		HandlesLateBoundPods: minor >= 17,
 		// Source: pkg/controller/util/node/controller_utils.go in v1.18 and v1.19.
 		NodeNotReadyPodEvents: minor >= 19,
 		// Feature gate NodeDisruptionExclusion: beta and on in v1.19, GA in v1.21 (pkg/features/kube_features.go, v1.18 and
@@ -235,18 +237,18 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 
 // KubeletFacts describes the release-specific behavior of the kubelet and its heartbeats.
 type KubeletFacts struct {
-	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
-	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
-	HTTP2HealthCheck          bool          // clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
-	ClosesConnections         bool          // the kubelet closes its connections after two failed heartbeats
-	StartupProbes             bool
-	PodReadyToStartContainers bool // the kubelet sets the PodReadyToStartContainers condition
-	GracefulNodeShutdown      bool // graceful node shutdown is available if configured
-	RestartAtExpiry           bool // a pod worker wakes when the restart backoff expires, not at its next resync
-	EndedPodsAreTerminal      bool // a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
-	EndsAfterContainers       bool // a pod becomes Succeeded or Failed only once none of its containers can run
-	KilledPodsKeepStatus      bool // a pod evicted by the kubelet keeps the rest of its status
-	ProbesBeginWithPod        bool // the first status after a kubelet restart already reflects probes: not ready until they pass
+	NodeLeases                  bool          // heartbeats use a Lease; if false, they use node status updates only
+	NodeStatusReportFrequency   time.Duration // how often the kubelet posts an unchanged node status
+	HTTP2HealthCheck            bool          // clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
+	ClosesConnections           bool          // the kubelet closes its connections after two failed heartbeats
+	StartupProbes               bool
+	PodReadyToStartContainers   bool // the kubelet sets the PodReadyToStartContainers condition
+	GracefulNodeShutdown        bool // graceful node shutdown is available if configured
+	RestartAtBackoffExpiry      bool // a pod worker wakes when the restart backoff expires, not at its next resync
+	DeletedPodsAreTerminal      bool // a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
+	TerminalAfterContainersStop bool // a pod becomes Succeeded or Failed only once none of its containers can run
+	KilledPodsKeepStatus        bool // a pod evicted by the kubelet keeps the rest of its status
+	ProbesAddedBeforeSync       bool // the first status after a kubelet restart already reflects probes: not ready until they pass
 }
 
 func kubeletFacts(minor int) KubeletFacts {
@@ -255,7 +257,7 @@ func kubeletFacts(minor int) KubeletFacts {
 		NodeLeases: minor >= 14,
 		// Without Leases, the status is posted at every nodeStatusUpdateFrequency (10s). Source:
 		// pkg/kubelet/apis/config/v1beta1/defaults.go in v1.14, v1.16 and v1.17.
-		NodeStatusReportFrequency: since(minor, 10*time.Second, at(14, time.Minute), at(17, 5*time.Minute)),
+		NodeStatusReportFrequency: valueForMinor(minor, 10*time.Second, fromMinor(14, time.Minute), fromMinor(17, 5*time.Minute)),
 		// Source: pkg/util/net/http.go in apimachinery v0.19.0 and v0.20.0.
 		HTTP2HealthCheck: minor >= 20,
 		// Source: buildKubeletClientConfig in cmd/kubelet/app/server.go, v1.22 and v1.23.
@@ -267,17 +269,17 @@ func kubeletFacts(minor int) KubeletFacts {
 		// Feature gate GracefulNodeShutdown: beta in v1.21 (pkg/features/kube_features.go).
 		GracefulNodeShutdown: minor >= 21,
 		// Source: pkg/kubelet/pod_workers.go in v1.34 and v1.35.
-		RestartAtExpiry: minor >= 35,
+		RestartAtBackoffExpiry: minor >= 35,
 		// Source: getPhase in pkg/kubelet/kubelet_pods.go, and TerminatePod and canBeDeleted in status/status_manager.go,
 		// v1.26 and v1.27.
-		EndedPodsAreTerminal: minor >= 27,
+		DeletedPodsAreTerminal: minor >= 27,
 		// Source: mergePodStatus in pkg/kubelet/status/status_manager.go, v1.23 and v1.24.
-		EndsAfterContainers: minor >= 24,
+		TerminalAfterContainersStop: minor >= 24,
 		// Source: killPodNow in pkg/kubelet/pod_workers.go, v1.21 and v1.22.
 		KilledPodsKeepStatus: minor >= 22,
 		// Depends on whether HandlePodAdditions or syncPod calls probeManager.AddPod (pkg/kubelet/kubelet.go, v1.24 and
 		// v1.25).
-		ProbesBeginWithPod: minor <= 24,
+		ProbesAddedBeforeSync: minor <= 24,
 	}
 }
 
@@ -305,21 +307,21 @@ type ScoreWeights struct {
 // that.
 func scoreWeights(minor int) ScoreWeights {
 	return ScoreWeights{
-		TaintToleration:                 since[int64](minor, 1, at[int64](23, 3)),
-		NodeAffinity:                    since[int64](minor, 1, at[int64](23, 2)),
-		PodTopologySpread:               since[int64](minor, 0, at[int64](18, 1), at[int64](19, 2)),
-		InterPodAffinity:                since[int64](minor, 1, at[int64](23, 2)),
+		TaintToleration:                 valueForMinor[int64](minor, 1, fromMinor[int64](23, 3)),
+		NodeAffinity:                    valueForMinor[int64](minor, 1, fromMinor[int64](23, 2)),
+		PodTopologySpread:               valueForMinor[int64](minor, 0, fromMinor[int64](18, 1), fromMinor[int64](19, 2)),
+		InterPodAffinity:                valueForMinor[int64](minor, 1, fromMinor[int64](23, 2)),
 		NodeResourcesFit:                1,
 		NodeResourcesBalancedAllocation: 1,
 		ImageLocality:                   1,
-		SelectorSpread:                  since[int64](minor, 1, at[int64](20, 0)),
+		SelectorSpread:                  valueForMinor[int64](minor, 1, fromMinor[int64](20, 0)),
 	}
 }
 
 func schedulerFacts(minor int) SchedulerFacts {
 	return SchedulerFacts{
 		// Source: pkg/scheduler/internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.
-		UnschedulableFlush: since(minor, 0, at(14, time.Minute), at(24, 5*time.Minute)),
+		UnschedulableFlush: valueForMinor(minor, 0, fromMinor(14, time.Minute), fromMinor(24, 5*time.Minute)),
 		// Feature gate SchedulerQueueingHints: beta and on in v1.32, GA in v1.34 (pkg/features/kube_features.go).
 		QueueingHints: minor >= 32,
 		// Feature gates SchedulerPopFromBackoffQ and SchedulerAsyncPreemption: beta and on in v1.33
@@ -335,15 +337,15 @@ func schedulerFacts(minor int) SchedulerFacts {
 }
 
 // versionedValue is a value that takes effect in a given minor release.
-type change[T any] struct {
+type versionedValue[T any] struct {
 	minor int
 	value T
 }
 
-func at[T any](minor int, value T) change[T] { return change[T]{minor, value} }
+func fromMinor[T any](minor int, value T) versionedValue[T] { return versionedValue[T]{minor, value} }
 
 // valueForMinor returns the value of the last change at or before the given minor release, or first if there is none.
-func since[T any](minor int, first T, changes ...change[T]) T {
+func valueForMinor[T any](minor int, first T, changes ...versionedValue[T]) T {
 	for _, c := range changes {
 		if minor >= c.minor {
 			first = c.value

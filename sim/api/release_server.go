@@ -12,14 +12,14 @@ type ServerFacts struct {
 	RetryGenerateName                 bool // name generation is retried on a collision
 	LivezReadyz                       bool // /livez and /readyz are served in addition to /healthz
 	PodGeneration                     bool // pods have metadata.generation
-	EtcdByFirstName                   bool // every etcd server's certificate must be valid for the first host in --etcd-servers
+	EtcdTLSUsesFirstHost              bool // every etcd server's certificate must be valid for the first host in --etcd-servers
 }
 
 func serverFacts(minor int) ServerFacts {
 	return ServerFacts{
 		// Source: transport/http2_client.go in gRPC v1.7.5 and v1.13.0, as used by the etcd client (Godeps and go.mod of
 		// Kubernetes v1.12, v1.13 and v1.16).
-		EtcdByFirstName: 13 <= minor && minor <= 15,
+		EtcdTLSUsesFirstHost: 13 <= minor && minor <= 15,
 		// Beta and on in v1.31, GA in v1.34 (apiserver pkg/features/kube_features.go).
 		ConsistentListFromCache: minor >= 31,
 		// Beta and on in v1.31, GA in v1.34 (apiserver pkg/features/kube_features.go).
@@ -36,62 +36,62 @@ func serverFacts(minor int) ServerFacts {
 // ElectionFacts describes release-specific leader election in kube-controller-manager and kube-scheduler: the behavior
 // of the library (client-go tools/leaderelection) and how the components react to it.
 type ElectionFacts struct {
-	LeaderElectLock  Lock          // default of --leader-elect-resource-lock
-	ElectionTimeouts RequestLimits // timeout policy of the client that reads and writes the lock
+	LeaderElectLock  LockType          // default of --leader-elect-resource-lock
+	ElectionTimeouts LockTimeoutPolicy // timeout policy of the client that reads and writes the lock
 
 	LeaseLocks      bool // the "leases" lock type is supported
 	AnnotationLocks bool // the "endpoints" and "configmaps" lock types are supported
 	MultiLocks      bool // the "endpointsleases" and "configmapsleases" lock types are supported
 	OnlyLeaseLocks  bool // flag validation rejects every lock type except "leases"
 
-	FreeLocks         bool // a lock record without a holder can be acquired immediately
-	LockTellsDuration bool // candidates use the lease duration in the lock record; if false, they use their own flag
-	RenewFastPath     bool // a leader updates its lock without reading it first
-	ReleaseReadsLock  bool // a leader reads the lock before releasing it
-	ReleaseTriesAgain bool // releasing the lock is retried after a conflict
-	ElectionCheck     bool // kube-controller-manager's health check fails if it stops renewing its lock
-	ManagerLostExit   Exit // how kube-controller-manager exits when it fails to renew its lock
-	SchedulerLostExit Exit // how kube-scheduler exits when it fails to renew its lock
+	AcquiresUnheldLocks       bool // a lock record without a holder can be acquired immediately
+	UsesRecordedLeaseDuration bool // candidates use the lease duration in the lock record; if false, they use their own flag
+	RenewFastPath             bool // a leader updates its lock without reading it first
+	ReleaseReadsLock          bool // a leader reads the lock before releasing it
+	ReleaseRetries            bool // releasing the lock is retried after a conflict
+	ElectionCheck             bool // kube-controller-manager's health check fails if it stops renewing its lock
+	ManagerLostExit           Exit // how kube-controller-manager exits when it fails to renew its lock
+	SchedulerLostExit         Exit // how kube-scheduler exits when it fails to renew its lock
 	// ManagerReleasesLock makes kube-controller-manager handle SIGTERM, release its lock and always exit with status 0
 	// (ControllerManagerReleaseLeaderElectionLockOnExit, alpha in v1.36).
-	ManagerReleasesLock bool
-	SchedulerTermExits  bool // on SIGTERM, kube-scheduler releases its lock and exits with status 0
+	ManagerReleasesLock     bool
+	SchedulerHandlesSIGTERM bool // on SIGTERM, kube-scheduler releases its lock and exits with status 0
 }
 
 // LockTimeoutPolicy determines the timeout of leader election requests.
-type RequestLimits int
+type LockTimeoutPolicy int
 
 // Timeout policies for leader election requests.
 const (
-	Unlimited RequestLimits = iota // no client timeout, so a leader can block past its renew deadline
-	Deadline                       // the timeout equals the renew deadline
-	HalfDeadline
+	NoLockTimeout        LockTimeoutPolicy = iota // no client timeout, so a leader can block past its renew deadline
+	RenewDeadlineTimeout                          // the timeout equals the renew deadline
+	HalfRenewDeadlineTimeout
 )
 
 // Exit describes how a program terminates itself.
 type Exit struct {
-	Code int
-	Why  string // the last message the program logs
+	Code    int
+	Message string // the last message the program logs
 }
 
 // LockType is the kind of object used as the leader election lock (--leader-elect-resource-lock).
-type Lock string
+type LockType string
 
 // Leader election lock types.
 const (
-	EndpointsLock       Lock = "endpoints"
-	EndpointsLeasesLock Lock = "endpointsleases" // locks both an Endpoints object and a Lease
-	LeasesLock          Lock = "leases"
+	EndpointsLock       LockType = "endpoints"
+	EndpointsLeasesLock LockType = "endpointsleases" // locks both an Endpoints object and a Lease
+	LeasesLock          LockType = "leases"
 )
 
 func electionFacts(minor int) ElectionFacts {
 	return ElectionFacts{
 		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
 		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.
-		LeaderElectLock: since(minor, EndpointsLock, at(17, EndpointsLeasesLock), at(20, LeasesLock)),
+		LeaderElectLock: valueForMinor(minor, EndpointsLock, fromMinor(17, EndpointsLeasesLock), fromMinor(20, LeasesLock)),
 		// Sources: cmd/kube-controller-manager/app/options/options.go in v1.11 and v1.12; leaderelection.go in client-go v8
 		// (no timeout) and v9 (a timeout per renewal round); NewFromKubeconfig in v1.20 and v1.21.
-		ElectionTimeouts: since(minor, Unlimited, at(12, Deadline), at(21, HalfDeadline)),
+		ElectionTimeouts: valueForMinor(minor, NoLockTimeout, fromMinor(12, RenewDeadlineTimeout), fromMinor(21, HalfRenewDeadlineTimeout)),
 		// Source: tools/leaderelection/resourcelock/interface.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.17,
 		// v0.23 and v0.24.
 		LeaseLocks: minor >= 14, AnnotationLocks: minor <= 23, MultiLocks: minor >= 17 && minor <= 26,
@@ -100,19 +100,19 @@ func electionFacts(minor int) ElectionFacts {
 		OnlyLeaseLocks: minor >= 27,
 		// Source: tools/leaderelection/leaderelection.go in client-go v10 (Kubernetes v1.13), v11 (v1.14), v0.26, v0.27,
 		// v0.29, v0.30, v0.33, v0.34, v0.36 and v0.37.
-		FreeLocks: minor >= 14, LockTellsDuration: minor >= 27, RenewFastPath: minor >= 30, ReleaseReadsLock: minor >= 34,
-		ReleaseTriesAgain: minor >= 37,
+		AcquiresUnheldLocks: minor >= 14, UsesRecordedLeaseDuration: minor >= 27, RenewFastPath: minor >= 30, ReleaseReadsLock: minor >= 34,
+		ReleaseRetries: minor >= 37,
 		// Source: cmd/kube-controller-manager/app/controllermanager.go in v1.12 and v1.13.
 		ElectionCheck: minor >= 13,
 		// Fatalf exits with status 255. Source: cmd/kube-controller-manager/app/controllermanager.go in v1.23, v1.24, v1.35
 		// and v1.36.
-		ManagerLostExit: since(minor, Exit{255, "leaderelection lost"}, at(24, Exit{1, "leaderelection lost"}),
-			at(36, Exit{1, "leaderelection lost/stopped"})),
+		ManagerLostExit: valueForMinor(minor, Exit{255, "leaderelection lost"}, fromMinor(24, Exit{1, "leaderelection lost"}),
+			fromMinor(36, Exit{1, "leaderelection lost/stopped"})),
 		// Source: cmd/kube-scheduler/app/server.go in v1.15, v1.16, v1.21, v1.22 and v1.23.
-		SchedulerLostExit: since(minor, Exit{1, "lost lease"}, at(16, Exit{255, "leaderelection lost"}),
-			at(22, Exit{1, "leaderelection lost"}), at(23, Exit{1, "Leaderelection lost"})),
+		SchedulerLostExit: valueForMinor(minor, Exit{1, "lost lease"}, fromMinor(16, Exit{255, "leaderelection lost"}),
+			fromMinor(22, Exit{1, "leaderelection lost"}), fromMinor(23, Exit{1, "Leaderelection lost"})),
 		// Source: cmd/kube-scheduler/app/server.go in v1.21 and v1.22.
-		SchedulerTermExits: minor >= 22,
+		SchedulerHandlesSIGTERM: minor >= 22,
 	}
 }
 
@@ -161,15 +161,15 @@ func kubeadmFacts(minor int) KubeadmFacts {
 		// Feature gate ControlPlaneKubeletLocalMode: beta and on in v1.33, GA in v1.35 (cmd/kubeadm/app/features).
 		KubeletLocalAPIServer: minor >= 33,
 		// Sources: KEP-3935 and kubernetes/website#42218.
-		KubeletSkew: since(minor, 2, at(28, 3)),
+		KubeletSkew: valueForMinor(minor, 2, fromMinor(28, 3)),
 		// Source: cmd/kubeadm/app/constants/constants.go in v1.28 and v1.29.
-		KubeadmKubeletSkew: since(minor, 1, at(29, 3)),
+		KubeadmKubeletSkew: valueForMinor(minor, 1, fromMinor(29, 3)),
 		// Source: cmd/kubeadm/app/phases/markcontrolplane/markcontrolplane.go in v1.19, v1.20 and v1.24.
-		ControlPlaneLabels: slices.Clone(since(minor, []string{LabelMaster},
-			at(20, []string{LabelMaster, LabelControlPlane}), at(24, []string{LabelControlPlane}))),
+		ControlPlaneLabels: slices.Clone(valueForMinor(minor, []string{LabelMaster},
+			fromMinor(20, []string{LabelMaster, LabelControlPlane}), fromMinor(24, []string{LabelControlPlane}))),
 		// Source: cmd/kubeadm/app/util/config/initconfiguration.go in v1.20, v1.24 and v1.25.
-		ControlPlaneTaints: slices.Clone(since(minor, []string{LabelMaster},
-			at(24, []string{LabelMaster, LabelControlPlane}), at(25, []string{LabelControlPlane}))),
+		ControlPlaneTaints: slices.Clone(valueForMinor(minor, []string{LabelMaster},
+			fromMinor(24, []string{LabelMaster, LabelControlPlane}), fromMinor(25, []string{LabelControlPlane}))),
 		// Feature gate EtcdLearnerMode: beta and on in v1.29, GA in v1.32 (cmd/kubeadm/app/features).
 		EtcdLearnerJoin: minor >= 29,
 		// Source: cmd/kubeadm/app/phases/upgrade/postupgrade.go in v1.27 and v1.28.
@@ -189,66 +189,66 @@ func staticPodProbes(minor int) StaticPodProbes {
 	health := ProbeSet{Liveness: "/healthz", Startup: "/healthz", InitialDelaySeconds: 10}
 	server := ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/livez", InitialDelaySeconds: 10}
 	return StaticPodProbes{
-		APIServer:         since(minor, old, at(19, server)),
-		ControllerManager: since(minor, old, at(19, health)),
-		Scheduler:         since(minor, old, at(19, health), at(32, server)),
-		Etcd: since(minor,
+		APIServer:         valueForMinor(minor, old, fromMinor(19, server)),
+		ControllerManager: valueForMinor(minor, old, fromMinor(19, health)),
+		Scheduler:         valueForMinor(minor, old, fromMinor(19, health), fromMinor(32, server)),
+		Etcd: valueForMinor(minor,
 			ProbeSet{Liveness: EtcdctlGet, InitialDelaySeconds: 15},
-			at(15, ProbeSet{Liveness: "/health", InitialDelaySeconds: 15}),
-			at(19, ProbeSet{Liveness: "/health", Startup: "/health", InitialDelaySeconds: 10}),
-			at(25, ProbeSet{Liveness: "/health?exclude=NOSPACE&serializable=true", Startup: "/health?serializable=false",
+			fromMinor(15, ProbeSet{Liveness: "/health", InitialDelaySeconds: 15}),
+			fromMinor(19, ProbeSet{Liveness: "/health", Startup: "/health", InitialDelaySeconds: 10}),
+			fromMinor(25, ProbeSet{Liveness: "/health?exclude=NOSPACE&serializable=true", Startup: "/health?serializable=false",
 				InitialDelaySeconds: 10}),
-			at(31, ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/readyz", InitialDelaySeconds: 10})),
+			fromMinor(31, ProbeSet{Liveness: "/livez", Readiness: "/readyz", Startup: "/readyz", InitialDelaySeconds: 10})),
 	}
 }
 
 // WorkloadFacts describes the release-specific behavior of the workload and Service controllers.
 type WorkloadFacts struct {
-	LogarithmicScaleDown       bool // pod ages are compared on a log2 scale when choosing pods to delete
-	PodDeletionCost            bool
-	TerminatingReplicas        bool // Deployments and ReplicaSets have status.terminatingReplicas
-	ScalingToFrom              bool // the ScalingReplicaSet Event includes the previous replica count
-	ScalingFromTo              bool // the ScalingReplicaSet Event lists the previous count before the new one
-	JobReplacementPolicy       bool // a Job's podReplacementPolicy is defaulted and honored
-	JobFinalizers              bool // Job pods are tracked with finalizers; if false, only existing pods are counted
-	JobReadyPods               bool // Jobs have status.ready
-	JobFailurePolicy           bool // Jobs support podFailurePolicy
-	JobBackoffLimitPerIndex    bool
-	JobEndsLast                bool // a Job finishes only after its last pod has terminated
-	JobSuspendResetsStart      bool // suspending a Job clears its startTime
-	JobTTL                     bool // Jobs support ttlSecondsAfterFinished
-	CronJobsQueued             bool // each CronJob is synced when it is due; if false, all are polled every 10s
-	CronJobScheduledTime       bool // a CronJob's Jobs are annotated with their scheduled time
-	StatefulSetMaxUnavailable  bool
-	DaemonSetMaxSurge          bool
-	DaemonSetOldUncounted      bool // a rolling update does not count unavailable old pods against maxUnavailable
-	DaemonSetSurgeMoves        bool // with maxSurge, pods on ineligible nodes are deleted once other pods are available
-	DaemonSetForgetsEnded      bool // a terminal pod that is being deleted does not block its replacement
-	DaemonSetNodeQueue         bool // a node update is evaluated against the node's pods, not against its previous state
-	StatefulSetPVCPolicy       bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
-	StatefulSetStartOrdinal    bool // StatefulSets support spec.ordinals
-	StatefulSetPodIndexLabel   bool // StatefulSet pods are labeled with their ordinal
-	StatefulSetParallelBatches bool // the Parallel policy creates pods in doubling batches instead of one at a time
-	StatefulSetAwaitsEnded     bool // a terminal pod is replaced only after its object is gone
-	StatefulSetRemakesClaims   bool // a missing PVC of a pending pod is recreated
+	LogarithmicScaleDown           bool // pod ages are compared on a log2 scale when choosing pods to delete
+	PodDeletionCost                bool
+	TerminatingReplicas            bool // Deployments and ReplicaSets have status.terminatingReplicas
+	ScalingEventHasOldCount        bool // the ScalingReplicaSet Event includes the previous replica count
+	ScalingEventOldCountFirst      bool // the ScalingReplicaSet Event lists the previous count before the new one
+	JobReplacementPolicy           bool // a Job's podReplacementPolicy is defaulted and honored
+	JobFinalizers                  bool // Job pods are tracked with finalizers; if false, only existing pods are counted
+	JobReadyPods                   bool // Jobs have status.ready
+	JobFailurePolicy               bool // Jobs support podFailurePolicy
+	JobBackoffLimitPerIndex        bool
+	JobAwaitsPodTermination        bool // a Job finishes only after its last pod has terminated
+	JobSuspendResetsStart          bool // suspending a Job clears its startTime
+	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
+	CronJobsQueued                 bool // each CronJob is synced when it is due; if false, all are polled every 10s
+	CronJobScheduledTime           bool // a CronJob's Jobs are annotated with their scheduled time
+	StatefulSetMaxUnavailable      bool
+	DaemonSetMaxSurge              bool
+	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
+	DaemonSetSurgeDeletesMisplaced bool // with maxSurge, pods on ineligible nodes are deleted once other pods are available
+	DaemonSetIgnoresTerminal       bool // a terminal pod that is being deleted does not block its replacement
+	DaemonSetNodeQueue             bool // a node update is evaluated against the node's pods, not against its previous state
+	StatefulSetPVCPolicy           bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
+	StatefulSetStartOrdinal        bool // StatefulSets support spec.ordinals
+	StatefulSetPodIndexLabel       bool // StatefulSet pods are labeled with their ordinal
+	StatefulSetParallelBatches     bool // the Parallel policy creates pods in doubling batches instead of one at a time
+	StatefulSetAwaitsDeletion      bool // a terminal pod is replaced only after its object is gone
+	StatefulSetRecreatesClaims     bool // a missing PVC of a pending pod is recreated
 	// StatefulSetReplacesSucceeded means that Succeeded pods are recreated as well as Failed ones. It depends on the
 	// patch release.
 	StatefulSetReplacesSucceeded bool
 	UnhealthyPodEvictionPolicy   bool
-	EvictionIgnoresEnded         bool // a terminal pod is evicted without checking its PDB
+	EvictionIgnoresTerminal      bool // a terminal pod is evicted without checking its PDB
 	EvictionIgnoresPending       bool // a pending or terminating pod is evicted without checking its PDB
 	EvictionIgnoresUnready       bool // an unready pod can be evicted as long as enough other pods are healthy
 	EvictionSkipsEmptySelector   bool // eviction ignores a PDB with an empty selector
-	EvictionTellsCondition       bool // an eviction error may include the message of the PDB's condition
+	EvictionReportsCondition     bool // an eviction error may include the message of the PDB's condition
 	NamespaceConditions          bool // a terminating namespace reports its remaining content in conditions
 	OrderedNamespaceDeletion     bool // namespace deletion removes pods before all other objects
-	BudgetsAllowUnmanaged        bool // a percentage-based PDB gets a status even if its pods have no controller
+	PDBsAllowUnmanagedPods       bool // a percentage-based PDB gets a status even if its pods have no controller
 	EndpointSlices               bool // the EndpointSlice controller is enabled
 	EndpointSliceTerminating     bool // EndpointSlices include terminating pods and the serving and terminating conditions
 	EndpointSliceMirroring       bool // manually created Endpoints are mirrored to EndpointSlices
 	EndpointSliceProxying        bool // kube-proxy reads EndpointSlices
 	SlicesSkipLostNodes          bool // a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
-	EndpointsDropEnded           bool // a terminal pod is never an endpoint, regardless of its restartPolicy
+	EndpointsDropTerminal        bool // a terminal pod is never an endpoint, regardless of its restartPolicy
 	EndpointsTruncated           bool // an Endpoints object has at most 1000 addresses
 	EndpointsManagedByLabel      bool // the Endpoints controller labels the objects it manages
 	ProxyTerminatingEndpoints    bool // kube-proxy falls back to terminating endpoints
@@ -261,24 +261,24 @@ func workloadFacts(minor int) WorkloadFacts {
 		// The feature gates named below are from pkg/features/kube_features.go.
 		DaemonSetMaxSurge: minor >= 22, // gate DaemonSetUpdateSurge: beta in v1.22, GA in v1.25
 		// Source: pkg/controller/daemon/update.go in v1.20, v1.21, v1.25, v1.26, v1.30 and v1.31.
-		DaemonSetOldUncounted: 21 <= minor && minor <= 30,
-		DaemonSetSurgeMoves:   minor >= 26,
+		DaemonSetIgnoresOldUnavailable: 21 <= minor && minor <= 30,
+		DaemonSetSurgeDeletesMisplaced: minor >= 26,
 		// Source: pkg/controller/daemon/daemon_controller.go in v1.27 and v1.28.
-		DaemonSetForgetsEnded: minor >= 28,
+		DaemonSetIgnoresTerminal: minor >= 28,
 		// Source: pkg/controller/daemon/daemon_controller.go in v1.32 and v1.33.
 		DaemonSetNodeQueue:   minor >= 33,
 		LogarithmicScaleDown: minor >= 22, // gate LogarithmicScaleDown: beta in v1.22, GA in v1.31
 		PodDeletionCost:      minor >= 22, // gate PodDeletionCost: beta in v1.22
 		TerminatingReplicas:  minor >= 35, // gate DeploymentReplicaSetTerminatingReplicas: beta and on in v1.35
 		// Source: pkg/controller/deployment/sync.go in v1.24, v1.25, v1.31 and v1.32.
-		ScalingToFrom:             minor >= 25,
-		ScalingFromTo:             minor >= 32,
+		ScalingEventHasOldCount:   minor >= 25,
+		ScalingEventOldCountFirst: minor >= 32,
 		JobReplacementPolicy:      minor >= 29, // gate JobPodReplacementPolicy: beta in v1.29, GA in v1.34
 		JobFinalizers:             minor >= 25, // gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
 		JobReadyPods:              minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
 		JobFailurePolicy:          minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
 		JobBackoffLimitPerIndex:   minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33
-		JobEndsLast:               minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
+		JobAwaitsPodTermination:   minor >= 31, // source: pkg/controller/job in v1.30 and v1.31
 		JobSuspendResetsStart:     minor >= 36, // gate MutableSchedulingDirectivesForSuspendedJobs: beta in v1.36
 		JobTTL:                    minor >= 21, // gate TTLAfterFinished: beta in v1.21, GA in v1.23
 		CronJobsQueued:            minor >= 21, // gate CronJobControllerV2: alpha in v1.20, beta and on in v1.21
@@ -290,22 +290,22 @@ func workloadFacts(minor int) WorkloadFacts {
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.27 and v1.28.
 		StatefulSetParallelBatches: minor >= 28,
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.26 and v1.27.
-		StatefulSetRemakesClaims: minor >= 27,
+		StatefulSetRecreatesClaims: minor >= 27,
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.30 and v1.31.
-		StatefulSetAwaitsEnded: minor >= 31,
+		StatefulSetAwaitsDeletion: minor >= 31,
 		// Source: pkg/registry/core/pod/storage/eviction.go in v1.12 and v1.13.
-		EvictionIgnoresEnded: minor >= 13,
+		EvictionIgnoresTerminal: minor >= 13,
 		// Source: pkg/registry/core/pod/storage/eviction.go in v1.18 to v1.20, v1.27, v1.28, v1.34 and v1.35.
 		EvictionIgnoresPending:     minor >= 19,
 		EvictionIgnoresUnready:     minor >= 20,
 		EvictionSkipsEmptySelector: minor <= 27,
-		EvictionTellsCondition:     minor >= 35,
+		EvictionReportsCondition:   minor >= 35,
 		// Source: pkg/controller/namespace/deletion in v1.15 and v1.16.
 		NamespaceConditions: minor >= 16,
 		// Feature gate OrderedNamespaceDeletion: on by default in v1.33, GA in v1.34 (pkg/features/kube_features.go).
 		OrderedNamespaceDeletion: minor >= 33,
 		// Sources: pkg/controller/disruption/disruption.go in v1.20 and v1.24, and CHANGELOG-1.22.
-		BudgetsAllowUnmanaged:      minor >= 22,
+		PDBsAllowUnmanagedPods:     minor >= 22,
 		UnhealthyPodEvictionPolicy: minor >= 27, // gate PDBUnhealthyPodEvictionPolicy: beta in v1.27, GA in v1.31
 		EndpointSlices:             minor >= 18, // gate EndpointSlice: beta but off in v1.17, on in v1.18, GA in v1.21
 		EndpointSliceTerminating:   minor >= 22, // gate EndpointSliceTerminatingCondition: beta and on in v1.22, GA in v1.26
@@ -314,26 +314,26 @@ func workloadFacts(minor int) WorkloadFacts {
 		EndpointSliceProxying:  minor >= 19, // gate EndpointSliceProxying: beta and on in v1.19, GA in v1.22
 		// Source: pkg/controller/endpointslice/reconciler.go and pkg/controller/util/endpoint/controller_utils.go in v1.24
 		// and v1.25.
-		SlicesSkipLostNodes: minor >= 25,
-		EndpointsDropEnded:  minor >= 25,
+		SlicesSkipLostNodes:   minor >= 25,
+		EndpointsDropTerminal: minor >= 25,
 		// Source: pkg/controller/endpoint/endpoints_controller.go in v1.20, v1.22, v1.31 and v1.33.
 		EndpointsTruncated:        minor >= 22,
 		EndpointsManagedByLabel:   minor >= 33,
 		ProxyTerminatingEndpoints: minor >= 26, // gate ProxyTerminatingEndpoints: beta in v1.26, GA in v1.28
 		// Sources: pkg/proxy/apis/config/v1alpha1/defaults.go; pkg/util/async up to v1.33 and pkg/proxy/runner from v1.34.
-		ProxyMinSyncPeriod: since(minor, 0, at(19, time.Second)),
+		ProxyMinSyncPeriod: valueForMinor(minor, 0, fromMinor(19, time.Second)),
 		ProxySyncBurst:     minor <= 33,
 	}
 }
 
 // KubectlFacts describes the release-specific behavior of kubectl, mostly of kubectl drain.
 type KubectlFacts struct {
-	DeleteEmptyDirData  bool // kubectl drain has --delete-emptydir-data
-	DeleteLocalData     bool // kubectl drain has --delete-local-data
-	DisableEviction     bool // kubectl drain has --disable-eviction and --skip-wait-for-delete-timeout
-	DrainGoesOn         bool // kubectl drain continues with the next node after a failure
-	DeletedFromText     bool // kubectl delete prints the namespace: pod "x" deleted from default namespace
-	RunMakesDeployments bool // `kubectl run` without --restart creates a Deployment
+	DeleteEmptyDirData    bool // kubectl drain has --delete-emptydir-data
+	DeleteLocalData       bool // kubectl drain has --delete-local-data
+	DisableEviction       bool // kubectl drain has --disable-eviction and --skip-wait-for-delete-timeout
+	DrainContinuesOnError bool // kubectl drain continues with the next node after a failure
+	DeletePrintsNamespace bool // kubectl delete prints the namespace: pod "x" deleted from default namespace
+	RunCreatesDeployments bool // `kubectl run` without --restart creates a Deployment
 }
 
 func kubectlFacts(minor int) KubectlFacts {
@@ -344,23 +344,23 @@ func kubectlFacts(minor int) KubectlFacts {
 		// Source: pkg/cmd/drain/drain.go in kubectl v0.17.0 and v0.18.0.
 		DisableEviction: minor >= 18,
 		// Source: pkg/cmd/drain/drain.go in kubectl v0.22.0 and v0.23.0.
-		DrainGoesOn: minor >= 23,
+		DrainContinuesOnError: minor >= 23,
 		// Source: pkg/cmd/delete/delete.go in kubectl v0.33.0 and v0.34.0.
-		DeletedFromText: minor >= 34,
+		DeletePrintsNamespace: minor >= 34,
 		// Since v1.18, kubectl run creates only pods (CHANGELOG-1.18).
-		RunMakesDeployments: minor <= 17,
+		RunCreatesDeployments: minor <= 17,
 	}
 }
 
 // VersionedFlag is a command-line flag that exists only in some releases.
-type Flag struct {
+type VersionedFlag struct {
 	Component, Name string
 	First, Last     int // first and last minor release with the flag; 0 means unbounded
 }
 
 // versionedFlags lists the commonly used flags that were added or removed between v1.11 and v1.37. All other flags are
 // assumed to exist in every release.
-var flags = [...]Flag{
+var versionedFlags = [...]VersionedFlag{
 	{"kube-controller-manager", "pod-eviction-timeout", 0, 26},          // source: Kubernetes v1.26 and v1.27
 	{"kube-controller-manager", "enable-taint-manager", 0, 26},          // source: Kubernetes v1.26 and v1.27
 	{"kube-controller-manager", "port", 0, 23},                          // source: CHANGELOG-1.24
@@ -385,12 +385,12 @@ var flags = [...]Flag{
 }
 
 // VersionedFlags returns the flags that exist only in some releases.
-func VersionedFlags() []Flag { return slices.Clone(flags[:]) }
+func VersionedFlags() []VersionedFlag { return slices.Clone(versionedFlags[:]) }
 
 // HasFlag reports whether a component has the named flag in this release. It returns true for any flag that is not
 // listed in versionedFlags.
 func (r *Release) HasFlag(component, name string) bool {
-	for _, f := range flags {
+	for _, f := range versionedFlags {
 		if f.Component == component && f.Name == name {
 			return r.Minor >= f.First && (f.Last == 0 || r.Minor <= f.Last)
 		}

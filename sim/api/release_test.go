@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReleasesAreReadAsUsersWriteThem(t *testing.T) {
+func TestParseReleaseAcceptsCommonFormats(t *testing.T) {
 	for text, want := range map[string]string{ // any order: each case is checked independently
 		"v1.36": "v1.36.0", "1.36": "v1.36.0", "v1.36.2": "v1.36.2", "1.11": "v1.11.0", "v1.37.0": "v1.37.0",
 	} {
@@ -18,7 +18,7 @@ func TestReleasesAreReadAsUsersWriteThem(t *testing.T) {
 	}
 }
 
-func TestUnknownReleasesAreRefusedWithWhatIsAllowed(t *testing.T) {
+func TestParseReleaseErrorListsSupportedVersions(t *testing.T) {
 	for _, text := range []string{"", "v1", "1.10", "v1.39", "2.36", "v1.36.x", "latest", "v1.36.0.1", "v1.-36"} {
 		_, err := ParseRelease(text)
 		require.Error(t, err, text)
@@ -27,28 +27,28 @@ func TestUnknownReleasesAreRefusedWithWhatIsAllowed(t *testing.T) {
 }
 
 func TestEveryReleaseHasItsImages(t *testing.T) {
-	require.Len(t, bundled, NewestMinor-OldestMinor+1)
+	require.Len(t, bundledImages, NewestMinor-OldestMinor+1)
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
 		r := ReleaseOf(minor)
 		assert.NotEmpty(t, r.Etcd)
 		assert.NotEmpty(t, r.CoreDNS)
 		assert.NotEmpty(t, r.Pause)
 	}
-	assert.Equal(t, Bundled{"3.5.6-0", "v1.9.3", "3.9"}, ReleaseOf(26).Bundled)
-	assert.Equal(t, Bundled{"3.6.8-0", "v1.14.2", "3.10.2"}, ReleaseOf(36).Bundled)
+	assert.Equal(t, BundledImages{"3.5.6-0", "v1.9.3", "3.9"}, ReleaseOf(26).BundledImages)
+	assert.Equal(t, BundledImages{"3.6.8-0", "v1.14.2", "3.10.2"}, ReleaseOf(36).BundledImages)
 	assert.Equal(t, "3.5.6", ReleaseOf(26).EtcdVersion())
 }
 
-func TestBehaviourChangesAtItsRelease(t *testing.T) {
+func TestBehaviorChangesInExpectedRelease(t *testing.T) {
 	assert.Equal(t, 40*time.Second, ReleaseOf(31).NodeMonitorGracePeriod)
 	assert.Equal(t, 50*time.Second, ReleaseOf(32).NodeMonitorGracePeriod)
 	assert.True(t, ReleaseOf(33).TaintOneTickLate)
 	assert.False(t, ReleaseOf(34).TaintOneTickLate)
 	assert.False(t, ReleaseOf(12).TaintBasedEvictions)
 	assert.True(t, ReleaseOf(13).TaintBasedEvictions)
-	assert.Equal(t, Unlimited, ReleaseOf(11).ElectionTimeouts)
-	assert.Equal(t, Deadline, ReleaseOf(20).ElectionTimeouts)
-	assert.Equal(t, HalfDeadline, ReleaseOf(21).ElectionTimeouts)
+	assert.Equal(t, NoLockTimeout, ReleaseOf(11).ElectionTimeouts)
+	assert.Equal(t, RenewDeadlineTimeout, ReleaseOf(20).ElectionTimeouts)
+	assert.Equal(t, HalfRenewDeadlineTimeout, ReleaseOf(21).ElectionTimeouts)
 	assert.False(t, ReleaseOf(29).RenewFastPath)
 	assert.True(t, ReleaseOf(30).RenewFastPath)
 	assert.False(t, ReleaseOf(16).PodGCQuarantine)
@@ -57,11 +57,11 @@ func TestBehaviourChangesAtItsRelease(t *testing.T) {
 	assert.True(t, ReleaseOf(25).JobFinalizers)
 	assert.False(t, releaseOf(28, 4).StatefulSetReplacesSucceeded)
 	assert.True(t, ReleaseOf(28).StatefulSetReplacesSucceeded)
-	assert.False(t, ReleaseOf(30).StatefulSetAwaitsEnded)
-	assert.True(t, ReleaseOf(31).StatefulSetAwaitsEnded)
+	assert.False(t, ReleaseOf(30).StatefulSetAwaitsDeletion)
+	assert.True(t, ReleaseOf(31).StatefulSetAwaitsDeletion)
 	assert.True(t, ReleaseOf(32).DeletesTaintedPodsOnce)
 	assert.False(t, ReleaseOf(33).DeletesTaintedPodsOnce)
-	assert.True(t, ReleaseOf(31).JobEndsLast)
+	assert.True(t, ReleaseOf(31).JobAwaitsPodTermination)
 	assert.Equal(t, EndpointsLock, ReleaseOf(16).LeaderElectLock)
 	assert.Equal(t, EndpointsLeasesLock, ReleaseOf(19).LeaderElectLock)
 	assert.Equal(t, LeasesLock, ReleaseOf(20).LeaderElectLock)

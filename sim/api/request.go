@@ -95,22 +95,22 @@ type Request struct {
 	DryRun             bool
 	FieldManager       string
 	Force              bool   // a server-side apply takes ownership of conflicting fields
-	Managed            bool   // responses include managedFields, and the client's writes are tracked in them
+	ManagedFields      bool   // responses include managedFields, and the client's writes are tracked in them
 	FieldValidation    string // "Warn" reports unknown fields in a patch; "" ignores them
 
-	User      string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
-	Groups    []string       // the user's groups, taken from the organizations in the client certificate
-	Token     string         // bearer token; if set, it determines the identity instead of User
-	UserAgent string         // for example kubectl/v1.36.0 or kube-scheduler/v1.36.0
-	Machine   string         // the machine that the client runs on, recorded in the trace
-	As        *Impersonation // the identity to impersonate, or nil
-	Authority string         // the CA that must have signed the server's certificate; "" skips verification
-	Expires   int64          // expiry of the client certificate in Unix seconds; 0 means never
-	Within    time.Duration  // client-side timeout; 0 means none
+	User        string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
+	Groups      []string       // the user's groups, taken from the organizations in the client certificate
+	Token       string         // bearer token; if set, it determines the identity instead of User
+	UserAgent   string         // for example kubectl/v1.36.0 or kube-scheduler/v1.36.0
+	Machine     string         // the machine that the client runs on, recorded in the trace
+	Impersonate *Impersonation // the identity to impersonate, or nil
+	TrustedCA   string         // the CA that must have signed the server's certificate; "" skips verification
+	CertExpiry  int64          // expiry of the client certificate in Unix seconds; 0 means never
+	Timeout     time.Duration  // client-side timeout; 0 means none
 
 	// External is set for requests from a real client outside the simulation. The server then starts a watch with a
 	// Response, which stands in for the HTTP headers, and sends all warnings.
-	Outside bool
+	External bool
 	// Discover requests API discovery data, returned in Response.Release and Response.Custom. If Path is set, the user
 	// must be authorized to get that path.
 	Discover bool
@@ -149,10 +149,10 @@ type Response struct {
 	Syncing bool
 	// ObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for
 	// /metrics requests from external clients.
-	Stored map[string]int
+	ObjectCounts map[string]int
 }
 
-// HTTPStatus implements hardware.HTTPAnswer.
+// HTTPStatus implements hardware.HTTPResponse.
 func (r *Response) HTTPStatus() (status int, body string) { return r.Status, r.Body }
 
 // WatchEvent is one event of a watch.

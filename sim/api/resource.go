@@ -15,28 +15,28 @@ import (
 // Resource describes an API resource: its names, its etcd key prefix and how to construct its objects. A Resource is
 // immutable once created.
 type Resource struct {
-	GVK        schema.GroupVersionKind
-	Plural     string // plural name, such as "pods"
-	Singular   string // singular name, such as "pod"
-	ShortNames []string
-	Categories []string // categories such as "all", which `kubectl get all` lists
-	Namespaced bool
-	Prefix     string        // etcd key prefix with a trailing slash, such as /registry/pods/
-	New        func() Object // returns an empty object
-	Sub        []string      // names such as status, scale, binding and eviction
-	Modelled   bool          // if false, objects are stored and listed, but no component acts on them
-	Review     bool          // a create request stores nothing and returns the object with the review result
-	Rare       bool          // API servers keep no watch cache for the resource and create its etcd client on first use
+	GVK          schema.GroupVersionKind
+	Plural       string // plural name, such as "pods"
+	Singular     string // singular name, such as "pod"
+	ShortNames   []string
+	Categories   []string // categories such as "all", which `kubectl get all` lists
+	Namespaced   bool
+	Prefix       string        // etcd key prefix with a trailing slash, such as /registry/pods/
+	New          func() Object // returns an empty object
+	Subresources []string      // names such as status, scale, binding and eviction
+	Modeled      bool          // if false, objects are stored and listed, but no component acts on them
+	Review       bool          // a create request stores nothing and returns the object with the review result
+	Rare         bool          // API servers keep no watch cache for the resource and create its etcd client on first use
 
 	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition
 	Version    *crd.Version
 
-	zero     Object // an empty object, used only for its type
-	spec     int    // index of the Spec field in the Go struct; 0 if there is none
-	status   int    // index of the Status field in the Go struct; 0 if there is none
-	typeMeta metav1.TypeMeta
-	envelope []byte // the bytes that precede the protobuf message in every stored value
+	zero        Object // an empty object, used only for its type
+	specIndex   int    // index of the Spec field in the Go struct; 0 if there is none
+	statusIndex int    // index of the Status field in the Go struct; 0 if there is none
+	typeMeta    metav1.TypeMeta
+	envelope    []byte // the bytes that precede the protobuf message in every stored value
 }
 
 // Key returns the etcd key under which kube-apiserver stores an object, such as /registry/pods/default/web-1 or
@@ -66,8 +66,8 @@ func (r *Resource) GroupResource() schema.GroupResource {
 }
 
 // HasSubresource reports whether the resource has the named subresource. "" denotes the resource itself.
-func (r *Resource) HasSub(subresource string) bool {
-	return subresource == "" || slices.Contains(r.Sub, subresource)
+func (r *Resource) HasSubresource(subresource string) bool {
+	return subresource == "" || slices.Contains(r.Subresources, subresource)
 }
 
 // String returns the group-qualified name, such as pods or deployments.apps.
@@ -75,8 +75,8 @@ func (r *Resource) String() string { return r.GroupResource().String() }
 
 // Limitation explains which real-cluster behavior ksim omits for a resource that it only stores. It returns "" for
 // modeled resources.
-func (r *Resource) Note() string {
-	if r.Modelled {
+func (r *Resource) Limitation() string {
+	if r.Modeled {
 		return ""
 	}
 	switch r {
@@ -103,15 +103,15 @@ func (r *Resource) Note() string {
 		return "API servers serve its kind, and no operator acts on that"
 	}
 	if r.Definition != nil {
-		return r.withoutOperator("NAME")
+		return r.missingOperatorNote("NAME")
 	}
 	return "nothing acts on it"
 }
 
 // missingOperatorNote describes what is missing for the named custom object because its operator does not run. It
 // returns "" if ksim simulates the operator.
-func (r *Resource) withoutOperator(name string) string {
-	switch missing := r.Definition.Missing(name); missing {
+func (r *Resource) missingOperatorNote(name string) string {
+	switch missing := r.Definition.OperatorOutput(name); missing {
 	case "-":
 		return ""
 	case "":
@@ -147,7 +147,7 @@ func (r *Resource) WarningOf(obj Object) string {
 		if r.Definition == nil {
 			return r.Warning()
 		}
-		return r.onlyStored(r.withoutOperator(obj.GetName()))
+		return r.storedOnlyWarning(r.missingOperatorNote(obj.GetName()))
 	}
 	warning := "ksim does not run the programs of webhooks: one that answers allows every request and changes nothing"
 	if len(conditional) > 0 {
@@ -164,13 +164,13 @@ func (r *Resource) Warning() string {
 		VolumeAttributesClasses, DeviceClasses, CustomResourceDefinitions:
 		return ""
 	}
-	if r.Modelled || r.Definition != nil {
+	if r.Modeled || r.Definition != nil {
 		return ""
 	}
-	return r.onlyStored(r.Note())
+	return r.storedOnlyWarning(r.Limitation())
 }
 
-func (r *Resource) onlyStored(consequence string) string {
+func (r *Resource) storedOnlyWarning(consequence string) string {
 	if consequence == "" {
 		return ""
 	}

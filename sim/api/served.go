@@ -20,7 +20,7 @@ import (
 
 // servedVersion is an API version in which a range of releases serves some resources by default. If a resource's
 // storage version has no entry, every release serves it.
-type serving struct {
+type servedVersion struct {
 	apiVersion  string
 	first, last int // first and last minor release that serve the version; 0 means unbounded
 	resources   []*Resource
@@ -29,70 +29,70 @@ type serving struct {
 // servedVersions lists the API versions of each resource, newest first. Sources: pkg/master/master.go,
 // pkg/controlplane/instance.go (DefaultAPIResourceConfigSource) and pkg/registry/*/rest/storage_*.go, v1.11 to v1.37;
 // kubernetes.io/docs/reference/using-api/deprecation-guide.
-var servings = [...]serving{
-	{"v1", 0, 0, list(Events)},
-	{"events.k8s.io/v1", 19, 0, list(Events)},
-	{"events.k8s.io/v1beta1", 0, 24, list(Events)},
-	{"extensions/v1beta1", 0, 15, list(Deployments, DaemonSets, ReplicaSets, NetworkPolicies, PodSecurityPolicies)},
-	{"apps/v1beta2", 0, 15, list(Deployments, DaemonSets, ReplicaSets, StatefulSets, ControllerRevisions)},
-	{"apps/v1beta1", 0, 15, list(Deployments, StatefulSets, ControllerRevisions)},
-	{"batch/v1", 21, 0, list(CronJobs)},
-	{"batch/v1beta1", 0, 24, list(CronJobs)},
-	{"policy/v1", 21, 0, list(PodDisruptionBudgets)},
-	{"policy/v1beta1", 0, 24, list(PodDisruptionBudgets, PodSecurityPolicies)},
-	{"autoscaling/v2", 23, 0, list(HorizontalPodAutoscalers)},
-	{"autoscaling/v1", 0, 0, list(HorizontalPodAutoscalers)},
-	{"autoscaling/v2beta2", 12, 25, list(HorizontalPodAutoscalers)},
-	{"autoscaling/v2beta1", 0, 24, list(HorizontalPodAutoscalers)},
-	{"networking.k8s.io/v1", 19, 0, list(Ingresses, IngressClasses)},
-	{"networking.k8s.io/v1beta1", 14, 21, list(Ingresses)},
-	{"networking.k8s.io/v1beta1", 18, 21, list(IngressClasses)},
-	{"extensions/v1beta1", 0, 21, list(Ingresses)},
-	{"networking.k8s.io/v1", 33, 0, list(IPAddresses, ServiceCIDRs)},
-	{"scheduling.k8s.io/v1", 14, 0, list(PriorityClasses)},
-	{"scheduling.k8s.io/v1beta1", 0, 21, list(PriorityClasses)},
-	{"coordination.k8s.io/v1", 14, 0, list(Leases)},
-	{"coordination.k8s.io/v1beta1", 12, 21, list(Leases)},
-	{"discovery.k8s.io/v1", 21, 0, list(EndpointSlices)},
-	{"discovery.k8s.io/v1beta1", 17, 24, list(EndpointSlices)},
-	{"node.k8s.io/v1", 20, 0, list(RuntimeClasses)},
-	{"node.k8s.io/v1beta1", 14, 24, list(RuntimeClasses)},
-	{"storage.k8s.io/v1", 13, 0, list(VolumeAttachments)},
-	{"storage.k8s.io/v1", 17, 0, list(CSINodes)},
-	{"storage.k8s.io/v1", 18, 0, list(CSIDrivers)},
-	{"storage.k8s.io/v1beta1", 0, 21, list(StorageClasses, VolumeAttachments)},
-	{"storage.k8s.io/v1beta1", 14, 21, list(CSINodes, CSIDrivers)},
-	{"storage.k8s.io/v1", 24, 0, list(CSIStorageCapacities)},
-	{"storage.k8s.io/v1beta1", 21, 26, list(CSIStorageCapacities)},
-	{"storage.k8s.io/v1", 34, 0, list(VolumeAttributesClasses)},
-	{"rbac.authorization.k8s.io/v1beta1", 0, 21, list(Roles, RoleBindings, ClusterRoles, ClusterRoleBindings)},
-	{"certificates.k8s.io/v1", 19, 0, list(CertificateSigningRequests)},
-	{"certificates.k8s.io/v1beta1", 0, 21, list(CertificateSigningRequests)},
-	{"certificates.k8s.io/v1", 37, 0, list(ClusterTrustBundles, PodCertificateRequests)},
+var servedVersions = [...]servedVersion{
+	{"v1", 0, 0, resourceList(Events)},
+	{"events.k8s.io/v1", 19, 0, resourceList(Events)},
+	{"events.k8s.io/v1beta1", 0, 24, resourceList(Events)},
+	{"extensions/v1beta1", 0, 15, resourceList(Deployments, DaemonSets, ReplicaSets, NetworkPolicies, PodSecurityPolicies)},
+	{"apps/v1beta2", 0, 15, resourceList(Deployments, DaemonSets, ReplicaSets, StatefulSets, ControllerRevisions)},
+	{"apps/v1beta1", 0, 15, resourceList(Deployments, StatefulSets, ControllerRevisions)},
+	{"batch/v1", 21, 0, resourceList(CronJobs)},
+	{"batch/v1beta1", 0, 24, resourceList(CronJobs)},
+	{"policy/v1", 21, 0, resourceList(PodDisruptionBudgets)},
+	{"policy/v1beta1", 0, 24, resourceList(PodDisruptionBudgets, PodSecurityPolicies)},
+	{"autoscaling/v2", 23, 0, resourceList(HorizontalPodAutoscalers)},
+	{"autoscaling/v1", 0, 0, resourceList(HorizontalPodAutoscalers)},
+	{"autoscaling/v2beta2", 12, 25, resourceList(HorizontalPodAutoscalers)},
+	{"autoscaling/v2beta1", 0, 24, resourceList(HorizontalPodAutoscalers)},
+	{"networking.k8s.io/v1", 19, 0, resourceList(Ingresses, IngressClasses)},
+	{"networking.k8s.io/v1beta1", 14, 21, resourceList(Ingresses)},
+	{"networking.k8s.io/v1beta1", 18, 21, resourceList(IngressClasses)},
+	{"extensions/v1beta1", 0, 21, resourceList(Ingresses)},
+	{"networking.k8s.io/v1", 33, 0, resourceList(IPAddresses, ServiceCIDRs)},
+	{"scheduling.k8s.io/v1", 14, 0, resourceList(PriorityClasses)},
+	{"scheduling.k8s.io/v1beta1", 0, 21, resourceList(PriorityClasses)},
+	{"coordination.k8s.io/v1", 14, 0, resourceList(Leases)},
+	{"coordination.k8s.io/v1beta1", 12, 21, resourceList(Leases)},
+	{"discovery.k8s.io/v1", 21, 0, resourceList(EndpointSlices)},
+	{"discovery.k8s.io/v1beta1", 17, 24, resourceList(EndpointSlices)},
+	{"node.k8s.io/v1", 20, 0, resourceList(RuntimeClasses)},
+	{"node.k8s.io/v1beta1", 14, 24, resourceList(RuntimeClasses)},
+	{"storage.k8s.io/v1", 13, 0, resourceList(VolumeAttachments)},
+	{"storage.k8s.io/v1", 17, 0, resourceList(CSINodes)},
+	{"storage.k8s.io/v1", 18, 0, resourceList(CSIDrivers)},
+	{"storage.k8s.io/v1beta1", 0, 21, resourceList(StorageClasses, VolumeAttachments)},
+	{"storage.k8s.io/v1beta1", 14, 21, resourceList(CSINodes, CSIDrivers)},
+	{"storage.k8s.io/v1", 24, 0, resourceList(CSIStorageCapacities)},
+	{"storage.k8s.io/v1beta1", 21, 26, resourceList(CSIStorageCapacities)},
+	{"storage.k8s.io/v1", 34, 0, resourceList(VolumeAttributesClasses)},
+	{"rbac.authorization.k8s.io/v1beta1", 0, 21, resourceList(Roles, RoleBindings, ClusterRoles, ClusterRoleBindings)},
+	{"certificates.k8s.io/v1", 19, 0, resourceList(CertificateSigningRequests)},
+	{"certificates.k8s.io/v1beta1", 0, 21, resourceList(CertificateSigningRequests)},
+	{"certificates.k8s.io/v1", 37, 0, resourceList(ClusterTrustBundles, PodCertificateRequests)},
 	{"admissionregistration.k8s.io/v1", 16, 0,
-		list(MutatingWebhookConfigurations, ValidatingWebhookConfigurations)},
+		resourceList(MutatingWebhookConfigurations, ValidatingWebhookConfigurations)},
 	{"admissionregistration.k8s.io/v1beta1", 0, 21,
-		list(MutatingWebhookConfigurations, ValidatingWebhookConfigurations)},
+		resourceList(MutatingWebhookConfigurations, ValidatingWebhookConfigurations)},
 	{"admissionregistration.k8s.io/v1", 30, 0,
-		list(ValidatingAdmissionPolicies, ValidatingAdmissionPolicyBindings)},
-	{"admissionregistration.k8s.io/v1", 36, 0, list(MutatingAdmissionPolicies, MutatingAdmissionPolicyBindings)},
-	{"flowcontrol.apiserver.k8s.io/v1", 29, 0, list(FlowSchemas, PriorityLevelConfigurations)},
-	{"flowcontrol.apiserver.k8s.io/v1beta3", 26, 31, list(FlowSchemas, PriorityLevelConfigurations)},
-	{"flowcontrol.apiserver.k8s.io/v1beta2", 23, 28, list(FlowSchemas, PriorityLevelConfigurations)},
-	{"flowcontrol.apiserver.k8s.io/v1beta1", 20, 25, list(FlowSchemas, PriorityLevelConfigurations)},
-	{"resource.k8s.io/v1", 34, 0, list(DeviceClasses, ResourceClaims, ResourceClaimTemplates, ResourceSlices)},
-	{"resource.k8s.io/v1", 37, 0, list(DeviceTaintRules)},
-	{"storagemigration.k8s.io/v1", 37, 0, list(StorageVersionMigrations)},
-	{"apiextensions.k8s.io/v1", 16, 0, list(CustomResourceDefinitions)},
-	{"apiextensions.k8s.io/v1beta1", 0, 21, list(CustomResourceDefinitions)},
-	{"apiregistration.k8s.io/v1beta1", 0, 21, list(APIServices)},
-	{"authentication.k8s.io/v1", 28, 0, list(SelfSubjectReviews)},
-	{"authentication.k8s.io/v1beta1", 0, 21, list(TokenReviews)},
+		resourceList(ValidatingAdmissionPolicies, ValidatingAdmissionPolicyBindings)},
+	{"admissionregistration.k8s.io/v1", 36, 0, resourceList(MutatingAdmissionPolicies, MutatingAdmissionPolicyBindings)},
+	{"flowcontrol.apiserver.k8s.io/v1", 29, 0, resourceList(FlowSchemas, PriorityLevelConfigurations)},
+	{"flowcontrol.apiserver.k8s.io/v1beta3", 26, 31, resourceList(FlowSchemas, PriorityLevelConfigurations)},
+	{"flowcontrol.apiserver.k8s.io/v1beta2", 23, 28, resourceList(FlowSchemas, PriorityLevelConfigurations)},
+	{"flowcontrol.apiserver.k8s.io/v1beta1", 20, 25, resourceList(FlowSchemas, PriorityLevelConfigurations)},
+	{"resource.k8s.io/v1", 34, 0, resourceList(DeviceClasses, ResourceClaims, ResourceClaimTemplates, ResourceSlices)},
+	{"resource.k8s.io/v1", 37, 0, resourceList(DeviceTaintRules)},
+	{"storagemigration.k8s.io/v1", 37, 0, resourceList(StorageVersionMigrations)},
+	{"apiextensions.k8s.io/v1", 16, 0, resourceList(CustomResourceDefinitions)},
+	{"apiextensions.k8s.io/v1beta1", 0, 21, resourceList(CustomResourceDefinitions)},
+	{"apiregistration.k8s.io/v1beta1", 0, 21, resourceList(APIServices)},
+	{"authentication.k8s.io/v1", 28, 0, resourceList(SelfSubjectReviews)},
+	{"authentication.k8s.io/v1beta1", 0, 21, resourceList(TokenReviews)},
 	{"authorization.k8s.io/v1beta1", 0, 21,
-		list(LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews)},
+		resourceList(LocalSubjectAccessReviews, SelfSubjectAccessReviews, SelfSubjectRulesReviews, SubjectAccessReviews)},
 }
 
-func list(resources ...*Resource) []*Resource { return resources }
+func resourceList(resources ...*Resource) []*Resource { return resources }
 
 // Mapping associates the apiVersion and kind of a manifest with a resource.
 type Mapping struct {
@@ -111,13 +111,17 @@ type Decoded struct {
 }
 
 // isStorageVersion reports whether ksim stores r in this API version.
-func (s serving) stored(r *Resource) bool { return s.apiVersion == r.typeMeta.APIVersion }
+func (s servedVersion) isStorageVersion(r *Resource) bool {
+	return s.apiVersion == r.typeMeta.APIVersion
+}
 
-func (s serving) in(minor int) bool { return s.first <= minor && (s.last == 0 || minor <= s.last) }
+func (s servedVersion) servedIn(minor int) bool {
+	return s.first <= minor && (s.last == 0 || minor <= s.last)
+}
 
 // Mapping returns the mapping for gvk in this release, or nil if the release does not serve it.
 func (r *Release) Mapping(gvk schema.GroupVersionKind) *Mapping {
-	for _, resource := range mapped {
+	for _, resource := range allResources {
 		if resource.GVK.Kind == gvk.Kind && slices.Contains(r.Versions(resource), gvk.GroupVersion().String()) {
 			return &Mapping{resource, gvk, r.Minor}
 		}
@@ -131,7 +135,7 @@ func (r *Release) CustomMapping(custom []*Resource, gvk schema.GroupVersionKind)
 		if c.GVK.Group != gvk.Group || c.GVK.Kind != gvk.Kind {
 			continue
 		}
-		if v := c.Definition.Served(gvk.Version); v != nil {
+		if v := c.Definition.ServedVersion(gvk.Version); v != nil {
 			return &Mapping{CustomResource(c.Definition, v), gvk, r.Minor}
 		}
 	}
@@ -151,12 +155,12 @@ func (r *Release) ResourceByGVK(gvk schema.GroupVersionKind) *Resource {
 func (r *Release) Versions(resource *Resource) []string {
 	var versions []string
 	listed := false // whether the storage version has an entry in servedVersions
-	for _, s := range servings {
+	for _, s := range servedVersions {
 		if !slices.Contains(s.resources, resource) {
 			continue
 		}
-		listed = listed || s.stored(resource)
-		if s.in(r.Minor) {
+		listed = listed || s.isStorageVersion(resource)
+		if s.servedIn(r.Minor) {
 			versions = append(versions, s.apiVersion)
 		}
 	}
@@ -193,7 +197,7 @@ func (r *Release) Kinds() []schema.GroupVersionKind {
 
 // ServedRange returns the first and last supported minor release that serve gvk. last is 0 if the newest release still
 // serves it, and ok is false if no release does.
-func Since(gvk schema.GroupVersionKind) (first, last int, ok bool) {
+func ServedRange(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
 		if ReleaseOf(minor).Mapping(gvk) == nil {
 			continue
@@ -211,9 +215,9 @@ func Since(gvk schema.GroupVersionKind) (first, last int, ok bool) {
 
 // resourceInGroup returns the resource that this release serves under the given name and group, such as
 // deployments.extensions, or nil.
-func (r *Release) inGroup(name, group string) *Resource {
-	for _, s := range servings {
-		if g, _, _ := strings.Cut(s.apiVersion, "/"); g != group || !s.in(r.Minor) {
+func (r *Release) resourceInGroup(name, group string) *Resource {
+	for _, s := range servedVersions {
+		if g, _, _ := strings.Cut(s.apiVersion, "/"); g != group || !s.servedIn(r.Minor) {
 			continue
 		}
 		for _, resource := range s.resources {
@@ -231,23 +235,23 @@ func (r *Release) ResourceFor(name string) *Resource {
 		return resource
 	}
 	plain, group, _ := strings.Cut(strings.ToLower(name), ".")
-	return r.inGroup(plain, group)
+	return r.resourceInGroup(plain, group)
 }
 
 // SetItemKind derives a list item's kind and apiVersion from its list if the item has neither (apimachinery
 // unstructured/helpers.go decodeToList).
-func NameItem(list map[string]any, item any) {
-	of, ok := item.(map[string]any)
+func SetItemKind(list map[string]any, item any) {
+	fields, ok := item.(map[string]any)
 	kind, _ := list["kind"].(string)
-	if ok && of["kind"] == nil && of["apiVersion"] == nil && kind != "List" {
-		of["kind"], of["apiVersion"] = strings.TrimSuffix(kind, "List"), list["apiVersion"]
+	if ok && fields["kind"] == nil && fields["apiVersion"] == nil && kind != "List" {
+		fields["kind"], fields["apiVersion"] = strings.TrimSuffix(kind, "List"), list["apiVersion"]
 	}
 }
 
 // Convert converts raw in place from the mapping's API version to the storage version.
 func (m *Mapping) Convert(raw map[string]any) {
 	if version := m.GVK.GroupVersion().String(); version != m.Resource.typeMeta.APIVersion {
-		convert.Shape(version, m.GVK.Kind, raw)
+		convert.ToStorage(version, m.GVK.Kind, raw)
 		raw["apiVersion"] = m.Resource.typeMeta.APIVersion
 	}
 }
@@ -285,14 +289,14 @@ func (m *Mapping) Decode(text []byte) (*Decoded, error) {
 		if !errors.As(problem, &strict) {
 			return false
 		}
-		later := fields.Later(d.Object, strict.FieldPath(), m.minor)
+		later := fields.CheckNewerField(d.Object, strict.FieldPath(), m.minor)
 		if later != nil {
 			d.Findings = append(d.Findings, *later)
 		}
 		return later != nil
 	})
 	if version := m.GVK.GroupVersion().String(); version != m.Resource.typeMeta.APIVersion {
-		if d.Object, err = m.defaulted(version, encoded); err != nil {
+		if d.Object, err = m.decodeWithDefaults(version, encoded); err != nil {
 			return nil, err
 		}
 	}
@@ -312,7 +316,7 @@ func cleanMetadata(u *unstructured.Unstructured, encoded []byte) (unknown []erro
 }
 
 // decodeWithDefaults decodes an object and applies the defaults specific to the given API version.
-func (m *Mapping) defaulted(version string, encoded []byte) (Object, error) {
+func (m *Mapping) decodeWithDefaults(version string, encoded []byte) (Object, error) {
 	var raw map[string]any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(encoded, &raw); err != nil {
 		return nil, err
@@ -329,14 +333,14 @@ func (m *Mapping) defaulted(version string, encoded []byte) (Object, error) {
 
 // DisplayVersion returns the apiVersion in which the release presents a resource: the storage version if the release
 // serves it, or else the newest served version with the same fields.
-func (r *Release) Shown(resource *Resource) string {
+func (r *Release) DisplayVersion(resource *Resource) string {
 	stored := resource.typeMeta.APIVersion
 	versions := r.Versions(resource)
 	if slices.Contains(versions, stored) {
 		return stored
 	}
 	for _, version := range versions {
-		if !convert.Reshapes(version, resource.GVK.Kind) {
+		if !convert.NeedsConversion(version, resource.GVK.Kind) {
 			return version
 		}
 	}

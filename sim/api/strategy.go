@@ -22,12 +22,12 @@ func SetDefaults(obj Object) { defaults.Set(obj) }
 
 // CreateOptions holds the inputs that BeforeCreate needs from the API server.
 type CreateOptions struct {
-	Valid     bool               // set for built-in objects, which a test validates instead
-	Namespace string             // the namespace of the request
-	Now       metav1.Time        // the current time on the server's clock
-	Minor     int                // the server's minor release; 0 means the newest
-	Stream    *sim.Stream        // random source for the UID and the suffix of a generated name
-	Taken     map[types.UID]bool // UIDs that must not be assigned to new objects
+	SkipValidation bool               // set for built-in objects, which a test validates instead
+	Namespace      string             // the namespace of the request
+	Now            metav1.Time        // the current time on the server's clock
+	Minor          int                // the server's minor release; 0 means the newest
+	Stream         *sim.Stream        // random source for the UID and the suffix of a generated name
+	ReservedUIDs   map[types.UID]bool // UIDs that must not be assigned to new objects
 }
 
 // BeforeCreate prepares a decoded, defaulted object for storage (apiserver pkg/registry/rest/create.go, v0.36). It sets
@@ -37,7 +37,7 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 	obj.SetDeletionTimestamp(nil)
 	obj.SetDeletionGracePeriodSeconds(nil)
 	obj.SetCreationTimestamp(metav1.NewTime(o.Now.Truncate(time.Second)))
-	for obj.SetUID(NewUID(o.Stream)); o.Taken[obj.GetUID()]; {
+	for obj.SetUID(NewUID(o.Stream)); o.ReservedUIDs[obj.GetUID()]; {
 		obj.SetUID(NewUID(o.Stream))
 	}
 	if obj.GetName() == "" && obj.GetGenerateName() != "" {
@@ -47,10 +47,10 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 		return err
 	}
 	PrepareForCreate(obj)
-	if job, ok := obj.(*batchv1.Job); ok && 0 < o.Minor && o.Minor < prefixedJobLabels {
-		withoutPrefixedLabels(job)
+	if job, ok := obj.(*batchv1.Job); ok && 0 < o.Minor && o.Minor < prefixedJobLabelsMinor {
+		useLegacyJobLabels(job)
 	}
-	if !o.Valid {
+	if !o.SkipValidation {
 		if errs := Validate(r, obj); len(errs) > 0 {
 			return Invalid(r, obj.GetName(), errs)
 		}
@@ -83,7 +83,7 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 	PrepareForUpdate(obj, old, subresource)
 	var errs field.ErrorList
 	if u, ok := obj.(*unstructured.Unstructured); ok && r.Definition != nil {
-		errs = r.beforeCustom(u, old.(*unstructured.Unstructured), subresource)
+		errs = r.prepareCustomResource(u, old.(*unstructured.Unstructured), subresource)
 	}
 	if obj.GetUID() == "" {
 		obj.SetUID(old.GetUID())
@@ -111,7 +111,7 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 func Validate(r *Resource, obj Object) field.ErrorList {
 	errs, named := validation.Create(obj)
 	if u, ok := obj.(*unstructured.Unstructured); ok && r.Definition != nil {
-		errs = r.beforeCustom(u, nil, "")
+		errs = r.prepareCustomResource(u, nil, "")
 	}
 	if len(errs) == 0 && !named {
 		errs = validation.Meta(obj, r.Namespaced)
@@ -123,7 +123,7 @@ func Validate(r *Resource, obj Object) field.ErrorList {
 // errors are ignored, because an updated object may have fields that a new one must not. Kinds that are only stored are
 // not validated, since nothing acts on them.
 func ValidateStored(r *Resource, obj Object) field.ErrorList {
-	if !r.Modelled && r != CustomResourceDefinitions {
+	if !r.Modeled && r != CustomResourceDefinitions {
 		return nil
 	}
 	return Validate(r, obj).Filter(field.NewErrorTypeMatcher(field.ErrorTypeForbidden))

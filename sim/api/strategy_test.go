@@ -12,10 +12,10 @@ import (
 	"ksim/sim"
 )
 
-func TestDefaultsAreFilledInOnce(t *testing.T) {
+func TestSetDefaultsIsIdempotent(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(2) {
-			obj := filled(r, seed)
+			obj := randomObject(r, seed)
 			SetDefaults(obj)
 			again := obj.DeepCopyObject().(Object)
 			SetDefaults(again)
@@ -25,10 +25,10 @@ func TestDefaultsAreFilledInOnce(t *testing.T) {
 }
 
 // Validation must neither panic nor modify the object, whatever the object contains.
-func TestChecksOnlyLook(t *testing.T) {
+func TestValidationDoesNotModifyObjects(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(3) {
-			obj, old := filled(r, seed), filled(r, seed+100)
+			obj, old := randomObject(r, seed), randomObject(r, seed+100)
 			SetDefaults(obj)
 			SetDefaults(old)
 			before, beforeOld := obj.DeepCopyObject(), old.DeepCopyObject()
@@ -43,10 +43,10 @@ func TestChecksOnlyLook(t *testing.T) {
 }
 
 // An update must not modify the stored object, and a no-op update must not increment the generation.
-func TestAnUpdateThatChangesNothingIsNoNewGeneration(t *testing.T) {
+func TestNoOpUpdateKeepsGeneration(t *testing.T) {
 	for _, r := range Resources() {
 		for seed := range int64(2) {
-			old := filled(r, seed)
+			old := randomObject(r, seed)
 			SetDefaults(old)
 			old.SetGeneration(7)
 			PrepareForUpdate(old, old.DeepCopyObject().(Object), "") // normalize the object as a real write would
@@ -61,7 +61,7 @@ func TestAnUpdateThatChangesNothingIsNoNewGeneration(t *testing.T) {
 	}
 }
 
-func TestAStoredObjectKeepsItsIdentity(t *testing.T) {
+func TestUpdatePreservesUIDAndCreationTime(t *testing.T) {
 	s := newServer(t)
 	s.create("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")
 	was := s.get(ConfigMaps, "default", "a")
@@ -91,9 +91,9 @@ func TestQualityOfServiceFollowsRequestsAndLimits(t *testing.T) {
 	}
 }
 
-func TestCreatingIsRepeatable(t *testing.T) {
+func TestCreateIsDeterministic(t *testing.T) {
 	create := func() string {
-		s := &server{t: t, stream: sim.New(7).Rand("apiserver/cp-1"), stored: map[string][]byte{},
+		s := &fakeServer{t: t, stream: sim.New(7).Rand("apiserver/cp-1"), stored: map[string][]byte{},
 			revision: map[string]int64{}}
 		return s.create("{apiVersion: v1, kind: Pod, metadata: {generateName: a-}, spec: {containers: [{name: c, image: x}]}}")
 	}

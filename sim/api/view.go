@@ -25,34 +25,34 @@ func (m *Mapping) View() *View {
 	if m.GVK == m.Resource.GVK {
 		return nil
 	}
-	return &View{m.Resource.In(m.GVK.GroupVersion()), m}
+	return &View{m.Resource.WithVersion(m.GVK.GroupVersion()), m}
 }
 
 // WithVersion returns a copy of a built-in resource that describes it in another API version.
-func (r *Resource) In(gv schema.GroupVersion) *Resource {
+func (r *Resource) WithVersion(gv schema.GroupVersion) *Resource {
 	other := *r
 	other.GVK = gv.WithKind(r.GVK.Kind)
 	switch {
-	case !convert.Reshapes(gv.String(), r.GVK.Kind):
+	case !convert.NeedsConversion(gv.String(), r.GVK.Kind):
 	case r.GVK.Kind == Events.GVK.Kind:
 		other.New = func() Object { return &eventsv1.Event{} }
 	case gv == autoscalingv1.SchemeGroupVersion:
 		other.New = func() Object { return &autoscalingv1.HorizontalPodAutoscaler{} }
 	default:
-		other.New = untyped(gv.String(), r.GVK.Kind, Resource{}).New
+		other.New = defineUnstructured(gv.String(), r.GVK.Kind, Resource{}).New
 	}
 	return &other
 }
 
 // FromStorage converts an object from the storage version to the view's version. The result shares no memory with the
 // input.
-func (v *View) Show(stored Object) (Object, error) {
+func (v *View) FromStorage(stored Object) (Object, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(stored.DeepCopyObject())
 	if err != nil {
 		return nil, err
 	}
 	raw["apiVersion"], raw["kind"] = v.GVK.ToAPIVersionAndKind()
-	convert.Unshape(v.GVK.GroupVersion().String(), v.GVK.Kind, raw)
+	convert.FromStorage(v.GVK.GroupVersion().String(), v.GVK.Kind, raw)
 	shown := v.New()
 	if u, ok := shown.(*unstructured.Unstructured); ok {
 		u.Object = raw
@@ -63,7 +63,7 @@ func (v *View) Show(stored Object) (Object, error) {
 
 // ToStorage converts an object from the view's version to the storage version, applying the defaults of the view's
 // version.
-func (v *View) Store(shown Object) (*Decoded, error) {
+func (v *View) ToStorage(shown Object) (*Decoded, error) {
 	raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(shown.DeepCopyObject())
 	if err != nil {
 		return nil, err

@@ -30,24 +30,24 @@ func asJSON(t *testing.T, obj Object) string {
 	return string(text)
 }
 
-func TestRandomObjectsComeBackFromEveryVersionWithOtherFields(t *testing.T) {
+func TestRandomObjectsRoundTripThroughEveryVersion(t *testing.T) {
 	tried := 0
-	for _, s := range servings {
+	for _, s := range servedVersions {
 		for _, r := range s.resources {
-			if !convert.Reshapes(s.apiVersion, r.GVK.Kind) || r == CustomResourceDefinitions {
+			if !convert.NeedsConversion(s.apiVersion, r.GVK.Kind) || r == CustomResourceDefinitions {
 				continue
 			}
 			tried++
 			view := viewOf(r, s.apiVersion)
 			for seed := range int64(20) {
-				obj := filled(r, seed)
+				obj := randomObject(r, seed)
 				makeValid(obj, int(seed))
 				want := asJSON(t, obj)
-				shown, err := view.Show(obj)
+				shown, err := view.FromStorage(obj)
 				require.NoError(t, err)
 				require.Equal(t, want, asJSON(t, obj), "the stored object is not changed")
 				require.Equal(t, view.GVK, shown.GetObjectKind().GroupVersionKind())
-				back, err := view.Store(shown)
+				back, err := view.ToStorage(shown)
 				require.NoError(t, err)
 				require.Empty(t, back.Unknown, "%s, seed %d", view.GVK, seed)
 				require.JSONEq(t, want, asJSON(t, back.Object), "%s, seed %d", view.GVK, seed)
@@ -112,7 +112,7 @@ func addMetric(o *autoscalingv2.HorizontalPodAutoscaler, which int) {
 	}[which])
 }
 
-func TestOlderVersionsAreShownAsTheyWereWritten(t *testing.T) {
+func TestOlderVersionsRoundTripThroughStorage(t *testing.T) {
 	for _, written := range []string{
 		`{apiVersion: extensions/v1beta1, kind: Ingress, spec: {backend: {serviceName: web, servicePort: 80}}}`,
 		`{apiVersion: flowcontrol.apiserver.k8s.io/v1beta2, kind: PriorityLevelConfiguration,
@@ -128,10 +128,10 @@ func TestOlderVersionsAreShownAsTheyWereWritten(t *testing.T) {
 		u := &unstructured.Unstructured{}
 		require.NoError(t, yaml.Unmarshal([]byte(strings.ReplaceAll(written, "\t", "")), u))
 		view := viewOf(ResourceByKind(u.GetKind()), u.GetAPIVersion())
-		stored, err := view.Store(u)
+		stored, err := view.ToStorage(u)
 		require.NoError(t, err)
 		require.Empty(t, stored.Unknown)
-		shown, err := view.Show(stored.Object)
+		shown, err := view.FromStorage(stored.Object)
 		require.NoError(t, err)
 		got := &unstructured.Unstructured{}
 		require.NoError(t, got.UnmarshalJSON([]byte(asJSON(t, shown))))

@@ -14,22 +14,22 @@ import (
 )
 
 // fakeServer implements only the write path of an API server: decoding, defaulting, strategy, validation and storage.
-type server struct {
-	t        *testing.T
-	stream   *sim.Stream
-	stored   map[string][]byte
-	revision map[string]int64
-	last     int64
+type fakeServer struct {
+	t            *testing.T
+	stream       *sim.Stream
+	stored       map[string][]byte
+	revision     map[string]int64
+	lastRevision int64
 }
 
 var startOfTime = metav1.NewTime(time.Date(2026, 1, 1, 0, 0, 0, 500_000_000, time.UTC))
 
-func newServer(t *testing.T) *server {
-	return &server{t: t, stream: sim.New(1).Rand("test"), stored: map[string][]byte{},
-		revision: map[string]int64{}, last: 100}
+func newServer(t *testing.T) *fakeServer {
+	return &fakeServer{t: t, stream: sim.New(1).Rand("test"), stored: map[string][]byte{},
+		revision: map[string]int64{}, lastRevision: 100}
 }
 
-func (s *server) read(text string) (*Resource, Object) {
+func (s *fakeServer) read(text string) (*Resource, Object) {
 	var meta metav1.TypeMeta
 	require.NoError(s.t, yaml.Unmarshal([]byte(text), &meta))
 	r := ResourceByKind(meta.Kind)
@@ -40,7 +40,7 @@ func (s *server) read(text string) (*Resource, Object) {
 	return r, obj
 }
 
-func (s *server) get(r *Resource, namespace, name string) Object {
+func (s *fakeServer) get(r *Resource, namespace, name string) Object {
 	key := r.Key(namespace, name)
 	require.Contains(s.t, s.stored, key)
 	obj, err := Decode(r, s.stored[key], s.revision[key])
@@ -48,18 +48,18 @@ func (s *server) get(r *Resource, namespace, name string) Object {
 	return obj
 }
 
-func (s *server) put(r *Resource, obj Object) string {
+func (s *fakeServer) put(r *Resource, obj Object) string {
 	value, err := Encode(obj)
 	require.NoError(s.t, err)
 	key := r.Key(obj.GetNamespace(), obj.GetName())
-	s.last++
-	s.stored[key], s.revision[key] = value, s.last
+	s.lastRevision++
+	s.stored[key], s.revision[key] = value, s.lastRevision
 	text, err := yaml.Marshal(s.get(r, obj.GetNamespace(), obj.GetName()))
 	require.NoError(s.t, err)
 	return string(text)
 }
 
-func (s *server) create(text string) string {
+func (s *fakeServer) create(text string) string {
 	r, obj := s.read(text)
 	if err := BeforeCreate(r, obj, CreateOptions{Namespace: "default", Now: startOfTime, Stream: s.stream}); err != nil {
 		return err.Error() + "\n"
@@ -67,7 +67,7 @@ func (s *server) create(text string) string {
 	return s.put(r, obj)
 }
 
-func (s *server) update(text, subresource string) string {
+func (s *fakeServer) update(text, subresource string) string {
 	r, obj := s.read(text)
 	namespace := obj.GetNamespace()
 	if namespace == "" && r.Namespaced {

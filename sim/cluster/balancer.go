@@ -11,23 +11,23 @@ import (
 )
 
 // serverURL returns the API server URL used in a machine's kubeconfig files.
-func (c *Cluster) server(h *host) string { return "https://" + c.spec.EndpointOf(h.Machine) }
+func (c *Cluster) serverURL(h *host) string { return "https://" + c.spec.EndpointOf(h.Machine) }
 
 // installBalancer installs the load balancer components that belong on a machine. It runs after the rest of the
 // machine's installation.
 func (c *Cluster) installBalancer(h *host) {
 	switch kind := c.spec.Balancer(); {
 	case kind == spec.PerNode:
-		for _, program := range c.spec.Balancing(h.Machine) {
+		for _, program := range c.spec.BalancerProcesses(h.Machine) {
 			c.installLocalProxy(h, program)
 		}
 		return
 	case kind == spec.DNS && h.Name == spec.Admin:
-		c.installRecord()
-	case kind.Cloud() && h.Name == spec.Admin:
-		c.installCloud(h)
+		c.installDNSRecord()
+	case kind.IsCloud() && h.Name == spec.Admin:
+		c.installCloudBalancer(h)
 	}
-	for _, program := range c.spec.Balancing(h.Machine) {
+	for _, program := range c.spec.BalancerProcesses(h.Machine) {
 		switch program {
 		case "haproxy":
 			c.installHAProxy(h)
@@ -49,7 +49,7 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 	if lb.Check != "tcp" {
 		config.CheckPath = lb.Check
 	}
-	for _, other := range c.core {
+	for _, other := range c.coreHosts {
 		if other.Role == spec.RoleControlPlane {
 			config.Servers = append(config.Servers, balancer.ServerConfig{Name: other.Name,
 				Address: fmt.Sprintf("%s:%d", other.machine.IP(), phases.APIServerPort), FailTimeout: lb.FailTimeout})
@@ -60,7 +60,7 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 
 // installHAProxy installs an HAProxy service that fronts all API servers.
 func (c *Cluster) installHAProxy(h *host) {
-	h.write(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
-	h.packaged("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,
+	h.writeFile(balancer.HAProxyPath, []byte(c.balancerConfig().Text()))
+	h.installPackagedService("haproxy", unitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyPath,
 		"Restart=always"), "/usr/sbin/haproxy")
 }

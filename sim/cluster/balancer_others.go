@@ -19,36 +19,36 @@ func (c *Cluster) installLocalProxy(h *host, program string) {
 	switch program {
 	case "nginx": // timeouts as in kubespray's nginx.conf.j2
 		config.ConnectTimeout = time.Second
-		h.write(balancer.NginxPath, []byte(config.NginxText()))
+		h.writeFile(balancer.NginxPath, []byte(config.NginxText()))
 	case "haproxy": // timeouts and retries as in kubespray's haproxy.cfg.j2
 		config.ConnectTimeout = 30 * time.Second
 		config.CheckTimeout = 30 * time.Second
 		config.Retries = 5
-		h.write(balancer.HAProxyPath, []byte(config.Text()))
+		h.writeFile(balancer.HAProxyPath, []byte(config.Text()))
 	default:
-		h.write(balancer.K3sPath, []byte(config.K3sText()))
+		h.writeFile(balancer.K3sPath, []byte(config.K3sText()))
 	}
 	file := "/usr/sbin/" + program
-	h.packaged(program, unitText("Proxy for the API servers", file, "Restart=always"), file)
+	h.installPackagedService(program, unitText("Proxy for the API servers", file, "Restart=always"), file)
 	// Real workers are installed after the control plane is up, so restart the proxy to clear the failures it saw before
 	// then.
-	c.onceServing(h, func() { installed(h.init.Restart(program, nil)) })
+	c.whenAPIServersReady(h, func() { mustSucceed(h.init.Restart(program, nil)) })
 }
 
 // whenAPIServersReady calls do during a machine's first boot, once all API servers are ready.
-func (c *Cluster) onceServing(h *host, do func()) {
+func (c *Cluster) whenAPIServersReady(h *host, do func()) {
 	c.atFirstBoot(h, func(i *installer) {
 		for _, server := range c.balancerConfig().Servers {
-			i.until("https://"+server.Address, &api.Request{Verb: api.Get, Resource: api.Namespaces, Name: "default"})
+			i.retry("https://"+server.Address, &api.Request{Verb: api.Get, Resource: api.Namespaces, Name: "default"})
 		}
 		do()
 	})
 }
 
 // installDNSRecord creates a DNS record that resolves the API endpoint to all control plane nodes.
-func (c *Cluster) installRecord() {
-	record := hardware.Record{TTL: c.spec.LoadBalancer.TTL}
-	for _, h := range c.core {
+func (c *Cluster) installDNSRecord() {
+	record := hardware.DNSRecord{TTL: c.spec.LoadBalancer.TTL}
+	for _, h := range c.coreHosts {
 		if h.Role == spec.RoleControlPlane {
 			record.Addresses = append(record.Addresses, h.machine.IP())
 		}
@@ -58,17 +58,17 @@ func (c *Cluster) installRecord() {
 
 // installCloudBalancer creates a cloud load balancer. Its health checks come from a hidden machine that cannot be
 // reached or faulted.
-func (c *Cluster) installCloud(admin *host) {
+func (c *Cluster) installCloudBalancer(admin *host) {
 	lb := c.spec.LoadBalancer
-	cloud := &balancer.Cloud{Config: *c.balancerConfig(), IP: sharedIP, FailsOpen: lb.Kind != spec.Azure,
+	cloud := &balancer.Cloud{Config: *c.balancerConfig(), IP: virtualIP, FailsOpen: lb.Kind != spec.Azure,
 		Resets: lb.Kind == spec.AWS, HairpinFails: lb.Hairpin == spec.HairpinFails,
 		HairpinItself: lb.Hairpin == spec.HairpinItself}
 	// Health check timeouts: 10s on AWS, 5s on GCP, and on Azure the check interval, up to 30s.
-	within := map[spec.Kind]time.Duration{spec.AWS: 10 * time.Second, spec.GCP: 5 * time.Second,
+	checkTimeout := map[spec.BalancerKind]time.Duration{spec.AWS: 10 * time.Second, spec.GCP: 5 * time.Second,
 		spec.Azure: 30 * time.Second}[lb.Kind]
-	cloud.ConnectTimeout, cloud.CheckTimeout = min(within, lb.Inter), min(within, lb.Inter)
-	c.dc.SetRecord(spec.SharedName, hardware.Record{Addresses: []string{sharedIP}, TTL: time.Minute})
+	cloud.ConnectTimeout, cloud.CheckTimeout = min(checkTimeout, lb.Inter), min(checkTimeout, lb.Inter)
+	c.dc.SetRecord(spec.SharedName, hardware.DNSRecord{Addresses: []string{virtualIP}, TTL: time.Minute})
 	m := c.dc.AddMachine(hardware.MachineSpec{Name: spec.SharedName, Hidden: true})
 	m.PowerOn()
-	m.Start("load-balancer", func(p *hardware.Process) { c.onceServing(admin, cloud.Start(p)) })
+	m.Start("load-balancer", func(p *hardware.Process) { c.whenAPIServersReady(admin, cloud.Start(p)) })
 }

@@ -21,27 +21,27 @@ import (
 )
 
 // virtualIP is the address shared by the load balancers. It is an arbitrary address below the machines' range.
-const sharedIP = "10.0.0.10"
+const virtualIP = "10.0.0.10"
 
 // installKeepalived installs keepalived so that the machine can hold the virtual IP. The first machine has the highest
 // priority. Like Debian's, the unit has no Restart= setting.
 func (c *Cluster) installKeepalived(h *host) {
-	c.dc.AddAddress(spec.SharedName, sharedIP)
+	c.dc.AddAddress(spec.SharedName, virtualIP)
 	lb := c.spec.LoadBalancer
 	place := slices.Index(c.hosts, h) - slices.IndexFunc(c.hosts, func(o *host) bool { return o.Role == h.Role })
 	config := &keepalived.Config{Name: "VI_1", Master: place == 0 && !lb.NoPreempt, Interface: "eth0", RouterID: 51,
 		Priority: max(lb.FirstPriority()-10*place, 1), AdvertInt: cmp.Or(lb.AdvertInt, time.Second),
-		NoPreempt: lb.NoPreempt, Address: sharedIP + "/24"}
+		NoPreempt: lb.NoPreempt, Address: virtualIP + "/24"}
 	if lb.Kind == spec.Keepalived {
 		// As in kubeadm's ha-considerations.md, the priorities differ by less than the script's weight.
 		config.Priority = lb.FirstPriority() - min(place, 1)
 		config.Scripts = []keepalived.Script{{Name: "check_apiserver", Command: checkScriptPath,
 			Interval: lb.Script.Interval, Fall: lb.Script.Fall, Rise: lb.Script.Rise, Weight: lb.Script.Weight}}
-		h.write(checkScriptPath, []byte(c.checkScript()))
+		h.writeFile(checkScriptPath, []byte(c.checkScript()))
 		h.machine.Disk().SetExecutable(checkScriptPath, true)
 	}
-	h.write(keepalived.ConfigPath, []byte(config.Text()))
-	h.packaged("keepalived", unitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
+	h.writeFile(keepalived.ConfigPath, []byte(config.Text()))
+	h.installPackagedService("keepalived", unitText("Keepalive Daemon (LVS and VRRP)", "/usr/sbin/keepalived --dont-fork"),
 		"/usr/sbin/keepalived")
 }
 
@@ -62,13 +62,13 @@ type scriptShell struct {
 
 // Run implements keepalived.Shell.
 func (s scriptShell) Run(proc *sim.Proc, command string) int {
-	env, find := program.NewEnvironment(s.cluster.tools.Host, s.machine), s.cluster.tools.OfMachine
+	env, find := program.NewEnvironment(s.cluster.tools.Host, s.machine), s.cluster.tools.FindOnHost
 	env.Routine = true
 	if find == nil {
 		find = func(name string) *program.Program { return userland.Find(proc.Kernel(), name) }
 	}
-	return bash.New(env, find).Script(proc, command,
-		program.Streams{Stdin: program.Text(""), Stdout: io.Discard, Stderr: io.Discard})
+	return bash.New(env, find).RunScript(proc, command,
+		program.Streams{Stdin: program.TextPipe(""), Stdout: io.Discard, Stderr: io.Discard})
 }
 
 // Steady implements keepalived.Shell. Only the unmodified check script qualifies, because an edited one could depend on
@@ -81,29 +81,29 @@ func (s scriptShell) Steady(command string) bool {
 
 // installKubeVIP writes the static pod manifest of kube-vip.
 func (c *Cluster) installKubeVIP(h *host) {
-	c.dc.AddAddress(spec.SharedName, sharedIP)
+	c.dc.AddAddress(spec.SharedName, virtualIP)
 	lb, config := c.spec.LoadBalancer, kubevip.Defaults()
-	config.Address, config.Balance = sharedIP, lb.Balance
+	config.Address, config.Balance = virtualIP, lb.Balance
 	e := &config.Election
 	e.LeaseDuration = lb.Lease.Duration
 	e.RenewDeadline = lb.Lease.RenewDeadline
 	e.RetryPeriod = lb.Lease.RetryPeriod
-	h.write(phases.ManifestDir+"/kube-vip.yaml", config.Manifest())
+	h.writeFile(phases.ManifestDir+"/kube-vip.yaml", config.Manifest())
 }
 
 // containerEntrypoint returns the kube-vip program for a container that uses its image, mounts a kubeconfig and has
 // control plane mode enabled. It returns nil otherwise, and in a copy of a real cluster, where the virtual IP belongs
 // to the original.
-func (c *Cluster) entrypoint(name string, container *containerd.Container) containerd.Program {
+func (c *Cluster) containerEntrypoint(name string, container *containerd.Container) containerd.Program {
 	if name != kubevip.Name || c.spec.Restored != nil ||
 		!slices.ContainsFunc(container.Mounts, func(m hardware.Mount) bool { return m.Path == kubevip.Kubeconfig }) {
 		return nil
 	}
-	if serves, _ := strconv.ParseBool(container.Variables()["cp_enable"]); !serves {
+	if serves, _ := strconv.ParseBool(container.Env()["cp_enable"]); !serves {
 		return nil
 	}
 	return func(p *hardware.Process, _ []string) {
 		container.Environment() // called for its side effect: it writes the files that the kubelet mounts
-		kubevip.Main(p, container.Variables())
+		kubevip.Main(p, container.Env())
 	}
 }

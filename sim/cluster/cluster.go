@@ -23,43 +23,43 @@ import (
 
 // Cluster is a running simulated cluster.
 type Cluster struct {
-	kernel   *sim.Kernel
-	spec     *spec.Cluster
-	release  *api.Release
-	config   *config.Cluster // kubeadm's configuration; an installation from binaries uses the same flags
-	dc       *hardware.Datacenter
-	hosts    []*host
-	core     []*host // the hosts that run a control plane or an etcd member
-	byName   map[string]*host
-	examiner *host // the hidden examiner machine, or nil; it is not in hosts
-	faults   *faults
-	world    *world
-	skew     *skew
-	tools    containerd.Tools // extra programs available inside containers
+	kernel    *sim.Kernel
+	spec      *spec.ClusterSpec
+	release   *api.Release
+	config    *config.ClusterConfiguration // kubeadm's configuration; an installation from binaries uses the same flags
+	dc        *hardware.Datacenter
+	hosts     []*host
+	coreHosts []*host // the hosts that run a control plane or an etcd member
+	byName    map[string]*host
+	examiner  *host // the hidden examiner machine, or nil; it is not in hosts
+	faults    *faultInjector
+	world     *world
+	skew      *skewChecker
+	tools     containerd.Tools // extra programs available inside containers
 
 	registry   containerd.Registry
-	apiServers *apiserver.Family
+	apiServers *apiserver.Shared
 }
 
 // host is a cluster machine together with the software installed on it.
 type host struct {
 	spec.Machine
-	machine *hardware.Machine
-	init    *systemd.Manager
-	runtime *containerd.Runtime // nil if the machine runs no containers
-	proxy   *kubeproxy.Table    // nil if the machine has no kube-proxy
-	worker  *spec.Worker        // nil if the machine is not a worker
-	running []instance          // the Kubernetes components started here; some may have exited
-	list    []truth.Container   // cached container list for observers
-	listed  uint64              // the runtime's change count when containerCache was built
-	expired bool                // the API server's serving certificate has expired
+	machine               *hardware.Machine
+	init                  *systemd.Manager
+	runtime               *containerd.Runtime // nil if the machine runs no containers
+	proxy                 *kubeproxy.Table    // nil if the machine has no kube-proxy
+	worker                *spec.Worker        // nil if the machine is not a worker
+	components            []componentInstance // the Kubernetes components started here; some may have exited
+	containerCache        []truth.Container   // cached container list for observers
+	containerCacheVersion uint64              // the runtime's change count when containerCache was built
+	certExpired           bool                // the API server's serving certificate has expired
 
 	startLimit int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
 
 // New creates the machines of a spec, installs the software for their roles and powers them on. It returns an error if
 // the release is unknown or the spec's restored state cannot be written.
-func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
+func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	release, err := api.ParseRelease(s.Kubernetes)
 	if err != nil {
 		return nil, err
@@ -68,14 +68,14 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 	c.dc = hardware.New(k, hardware.NetworkConfig{Latency: s.Network.Latency, Jitter: s.Network.Jitter,
 		BetweenZones: s.Network.BetweenZones, LossPerMillion: s.Network.LossPerMillion,
 		LatencyP99: s.Network.LatencyP99, BetweenZonesP99: s.Network.BetweenZonesP99})
-	c.faults, c.world = newFaults(c), newWorld(c)
-	c.dc.Filter(c.filter)
-	c.apiServers = apiserver.NewFamily(k)
-	c.skew = &skew{cluster: c, told: map[breach]bool{}}
+	c.faults, c.world = newFaultInjector(c), newWorld(c)
+	c.dc.Filter(c.filterFlow)
+	c.apiServers = apiserver.NewShared(k)
+	c.skew = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
 	for _, m := range s.Machines() {
 		c.hosts = append(c.hosts, c.addHost(m))
 	}
-	c.config = c.configuration()
+	c.config = c.kubeadmConfig()
 	for _, h := range c.hosts {
 		switch h.Role {
 		case spec.RoleControlPlane:
@@ -92,7 +92,7 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 		c.installBalancer(h)
 	}
 	if s.Restored == nil {
-		c.joinEtcd()
+		c.writeJoinedEtcdData()
 	} else if err := c.restore(); err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func New(k *sim.Kernel, s *spec.Cluster) (*Cluster, error) {
 		c.examiner = c.addHost(spec.Machine{Name: spec.ExaminerName, Role: spec.RoleAdmin})
 		c.installAdmin(c.examiner)
 		c.installBalancer(c.examiner)
-		c.examiner.machine.Translate(c.enter)
+		c.examiner.machine.Translate(c.routeExaminerTraffic)
 		c.examiner.machine.PowerOn()
 	}
 	return c, nil
@@ -127,8 +127,8 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 		}
 	}
 	if m.Role == spec.RoleWorker || m.Role == spec.RoleControlPlane && c.spec.Install == spec.Kubeadm {
-		h.runtime = containerd.New(h.machine, containerd.Options{Programs: c.containerProgram, Missing: missingImage,
-			Entrypoint: c.entrypoint, Unplayed: c.unplayed, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
+		h.runtime = containerd.New(h.machine, containerd.Options{Programs: c.containerProgram, IsImageMissing: isMissingImage,
+			Entrypoint: c.containerEntrypoint, OnUnsimulated: c.startStandIns, PodCIDR: podCIDR(len(c.hosts)), Tools: &c.tools,
 			Registry: &c.registry, OnChange: func() { c.world.changes.Touch(truth.Machines) }})
 	}
 	if h.runtime != nil || m.Role == spec.RoleAdmin && c.spec.AdminProxy {
@@ -136,8 +136,8 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 	}
 	h.installSystem()
 	h.init = systemd.Install(h.machine, c.executables(h), func() { c.world.changes.Touch(truth.Faults) })
-	if m.Role == spec.RoleControlPlane || m.Member {
-		c.core = append(c.core, h)
+	if m.Role == spec.RoleControlPlane || m.RunsEtcd {
+		c.coreHosts = append(c.coreHosts, h)
 	}
 	c.byName[m.Name] = h
 	return h
@@ -156,10 +156,10 @@ func podCIDR(n int) string {
 func (c *Cluster) Kernel() *sim.Kernel { return c.kernel }
 
 // SetContainerTools makes programs that the basic userland lacks, such as curl, available in containers.
-func (c *Cluster) Furnish(tools containerd.Tools) { c.tools = tools }
+func (c *Cluster) SetContainerTools(tools containerd.Tools) { c.tools = tools }
 
 // Spec returns the spec that the cluster was built from.
-func (c *Cluster) Spec() *spec.Cluster { return c.spec }
+func (c *Cluster) Spec() *spec.ClusterSpec { return c.spec }
 
 // World returns the read-only ground truth of the cluster for observers.
 func (c *Cluster) World() truth.World { return c.world }
@@ -175,7 +175,7 @@ func (c *Cluster) Machine(name string) *hardware.Machine {
 
 // routeExaminerTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
 // enter the cluster at a reachable node, preferably a worker, and follow its kube-proxy rules.
-func (c *Cluster) enter(address string, port int) (to string, verdict hardware.Verdict) {
+func (c *Cluster) routeExaminerTraffic(address string, port int) (to string, verdict hardware.Verdict) {
 	var entry *host
 	for _, h := range c.hosts {
 		if h.proxy == nil || h.Role == spec.RoleAdmin || !h.machine.Booted() || h.machine.Frozen() ||
@@ -208,7 +208,7 @@ func (c *Cluster) Systemd(machine string) *systemd.Manager {
 	return nil
 }
 
-// Registry implements admin.Installed.
+// Registry implements admin.MachineServices.
 func (c *Cluster) Registry() *containerd.Registry { return &c.registry }
 
 // Containerd returns the container runtime of a machine, nil if it has none.
@@ -219,7 +219,7 @@ func (c *Cluster) Containerd(machine string) *containerd.Runtime {
 	return nil
 }
 
-// ProxyRules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
+// Rules returns the rules that kube-proxy has programmed on a machine, or nil if it has no kube-proxy.
 func (c *Cluster) Rules(machine string) *kubeproxy.Table {
 	if h := c.byName[machine]; h != nil {
 		return h.proxy
@@ -240,17 +240,17 @@ func (c *Cluster) Capacity(machine string) corev1.ResourceList {
 // current cause, such as a user's command, rather than to earlier responses.
 func (c *Cluster) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
 	config.Cause = p.Kernel().Cause()
-	c.skew.client(p, config.Server, config.UserAgent)
+	c.skew.checkClient(p, config.Server, config.UserAgent)
 	return controlplane.NewClient(p, config)
 }
 
 // Machines returns the actual state of all machines, without their containers and processes.
 func (w *world) Machines() []truth.Machine {
-	w.listed = w.listed[:0] // the buffer is reused: results are valid only until the next event
+	w.machineBuf = w.machineBuf[:0] // the buffer is reused: results are valid only until the next event
 	for _, h := range w.cluster.hosts {
-		w.listed = append(w.listed, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
+		w.machineBuf = append(w.machineBuf, truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up()})
 	}
-	return w.listed
+	return w.machineBuf
 }
 
 // Inspect returns the actual state of one machine, including its processes and containers.
@@ -266,10 +266,10 @@ func (w *world) Inspect(name string) truth.Machine {
 	case m.Up && h.machine.Stopping():
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultShuttingDown})
 	}
-	for _, service := range h.init.Missing() {
+	for _, service := range h.init.StoppedServices() {
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultServiceStopped, Process: service})
 	}
-	if h.expired {
+	if h.certExpired {
 		m.Faults = append(m.Faults, hardware.Fault{Kind: hardware.FaultCertificateExpired})
 	}
 	m.Addresses, _ = h.machine.Addresses()
@@ -285,17 +285,17 @@ func (w *world) Inspect(name string) truth.Machine {
 
 // containers returns a machine's containers for observers. The list is cached until the runtime changes.
 func (h *host) containers() []truth.Container {
-	if changes := h.runtime.Changes(); h.listed != changes {
-		h.listed, h.list = changes, h.list[:0]
+	if changes := h.runtime.Changes(); h.containerCacheVersion != changes {
+		h.containerCacheVersion, h.containerCache = changes, h.containerCache[:0]
 		for c := range h.runtime.Containers() {
-			h.list = append(h.list, truth.Container(c))
+			h.containerCache = append(h.containerCache, truth.Container(c))
 		}
 	}
-	return h.list
+	return h.containerCache
 }
 
 // heartbeatView is the part of a kubelet's state that exposes its heartbeats to observers.
-type heart interface {
+type heartbeatView interface {
 	NodeName() string
 	Heartbeat() sim.Time
 }
@@ -307,8 +307,8 @@ func (w *world) Heartbeat(node string) sim.Time {
 		return 0
 	}
 	for _, p := range h.machine.Processes() {
-		if kubelet, ok := p.View().(heart); ok && kubelet.NodeName() == node && !p.Stopped() {
-			if !slices.ContainsFunc(w.ready, func(r truth.Ready) bool { return r.Ready }) {
+		if kubelet, ok := p.View().(heartbeatView); ok && kubelet.NodeName() == node && !p.Stopped() {
+			if !slices.ContainsFunc(w.ready, func(r truth.APIServerReadiness) bool { return r.Ready }) {
 				return w.cluster.kernel.Now()
 			}
 			return kubelet.Heartbeat()

@@ -21,10 +21,10 @@ import (
 func init() { debug.SetGCPercent(400) }
 
 // specOf returns a cluster spec with the scenario format's defaults.
-func specOf(topology spec.Topology, install spec.Install, workers int) *spec.Cluster {
-	s := &spec.Cluster{Kubernetes: "v1.36", Install: install, Topology: topology, ControlPlanes: 3,
+func specOf(topology spec.Topology, install spec.Install, workers int) *spec.ClusterSpec {
+	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: install, Topology: topology, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, On: spec.OnMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, Placement: spec.OnMachines, Check: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
 		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond,
 			BetweenZones: time.Millisecond},
@@ -43,7 +43,7 @@ func specOf(topology spec.Topology, install spec.Install, workers int) *spec.Clu
 
 // notReadyReason returns what a cluster still lacks to be ready (an etcd leader, ready API servers, elected leaders,
 // Ready nodes), or "" if it is ready.
-func settled(c *Cluster) string {
+func notReadyReason(c *Cluster) string {
 	w := c.World()
 	if e := w.Etcd(); e.Leader == "" {
 		return "no etcd leader"
@@ -77,7 +77,7 @@ func settled(c *Cluster) string {
 }
 
 // startCluster creates a cluster and runs it until it is ready.
-func start(t testing.TB, seed uint64, s *spec.Cluster) *Cluster {
+func startCluster(t testing.TB, seed uint64, s *spec.ClusterSpec) *Cluster {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
 	c, err := New(k, s)
@@ -92,18 +92,18 @@ func start(t testing.TB, seed uint64, s *spec.Cluster) *Cluster {
 			continue
 		}
 		last = changes.Total
-		lacks = settled(c)
+		lacks = notReadyReason(c)
 		if lacks == "" {
 			return c
 		}
 	}
-	dump(t, k, 0)
+	dumpTrace(t, k, 0)
 	require.Empty(t, lacks, "after %s", k.Now())
 	return c
 }
 
 // dumpTrace logs the non-routine trace events, starting at from.
-func dump(t testing.TB, k *sim.Kernel, from sim.EventID) {
+func dumpTrace(t testing.TB, k *sim.Kernel, from sim.EventID) {
 	for _, e := range k.Trace().Events() {
 		if e.Seq >= from && e.Level != sim.Routine {
 			t.Logf("%s %d<-%d %s/%s %s %s %s", e.T, e.Seq, e.Cause, e.Machine, e.Component, e.Reason, e.Object, e.Message)
@@ -115,9 +115,9 @@ func TestEveryTopologyAndInstallationComesUp(t *testing.T) {
 	for _, topology := range []spec.Topology{spec.Single, spec.Stacked, spec.External} {
 		for _, install := range []spec.Install{spec.Kubeadm, spec.Systemd} {
 			t.Run(string(topology)+"/"+string(install), func(t *testing.T) {
-				c := start(t, 1, specOf(topology, install, 2))
+				c := startCluster(t, 1, specOf(topology, install, 2))
 				require.Less(t, c.kernel.Now().Duration(), 3*time.Minute)
-				requireNamedFiles(t, c)
+				requireReferencedFiles(t, c)
 			})
 		}
 	}
@@ -125,7 +125,7 @@ func TestEveryTopologyAndInstallationComesUp(t *testing.T) {
 
 // requireReferencedFiles checks that every file under /etc that is named in a flag of a unit, drop-in or manifest
 // exists.
-func requireNamedFiles(t *testing.T, c *Cluster) {
+func requireReferencedFiles(t *testing.T, c *Cluster) {
 	named := regexp.MustCompile(`--[a-z-]+=(/etc/[\w./-]+)`)
 	for _, h := range c.hosts {
 		disk, found := h.machine.Disk(), 0
@@ -146,10 +146,10 @@ var _ truth.World = (*world)(nil)
 
 // With systemd and no load balancer, nothing probes an API server's health. Its observed readiness must still follow
 // etcd going down and coming back.
-func TestReadinessOfAServerThatNobodyAsksFollowsEtcd(t *testing.T) {
+func TestUnprobedAPIServerReadinessFollowsEtcd(t *testing.T) {
 	s := specOf(spec.External, spec.Systemd, 0)
 	s.ControlPlanes, s.LoadBalancer = 1, nil
-	c := start(t, 1, s)
+	c := startCluster(t, 1, s)
 	ready := func() bool { return c.World().APIReady()[0].Ready }
 	runFor(t, c, 30*time.Second)
 	require.True(t, ready())
@@ -164,12 +164,12 @@ func TestReadinessOfAServerThatNobodyAsksFollowsEtcd(t *testing.T) {
 
 // A machine's container list is rebuilt only when its containers change.
 func TestContainersAreListedWhenTheyChange(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
+	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
 	runFor(t, c, 30*time.Second)
 	before := c.World().Inspect("cp-1")
 	require.Len(t, before.Containers, 4)
 	require.True(t, before.Containers[0].Running)
-	c.byName["cp-1"].list[0].Name = "as it was"
+	c.byName["cp-1"].containerCache[0].Name = "as it was"
 	require.Equal(t, "as it was", c.World().Inspect("cp-1").Containers[0].Name)
 	require.NoError(t, c.faults.Crash("cp-1"))
 	after := c.World().Inspect("cp-1").Containers[0]

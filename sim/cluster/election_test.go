@@ -14,19 +14,19 @@ import (
 )
 
 // singleMachineSpec returns the spec of a cluster with one control plane machine and no workers.
-func oneMachine(release string, install spec.Install) *spec.Cluster {
+func singleMachineSpec(release string, install spec.Install) *spec.ClusterSpec {
 	s := specOf(spec.Single, install, 0)
 	s.Kubernetes, s.Zones = release, nil
 	return s
 }
 
 // exitStatuses returns the exit statuses of a component's processes on cp-1 since the fault.
-func (r *rig) exits(component string) (all []string) {
-	for _, m := range r.marks {
+func (r *testRig) exitStatuses(component string) (all []string) {
+	for _, m := range r.observations {
 		var code int
-		if m.who == component+" cp-1" {
-			if n, _ := fmt.Sscanf(m.what, "exit %d", &code); n == 1 {
-				all = append(all, m.what[len("exit "):])
+		if m.subject == component+" cp-1" {
+			if n, _ := fmt.Sscanf(m.state, "exit %d", &code); n == 1 {
+				all = append(all, m.state[len("exit "):])
 			}
 		}
 	}
@@ -45,14 +45,14 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 	} {
 		t.Run(tc.release, func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, 1, oneMachine(tc.release, spec.Systemd))
-			r.fault()
+			r := newTestRig(t, 1, singleMachineSpec(tc.release, spec.Systemd))
+			r.markFaultTime()
 			require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
 			r.wait(25 * time.Second)
-			assert.Equal(t, []string{tc.manager}, r.exits("kube-controller-manager"))
-			assert.Equal(t, []string{tc.scheduler}, r.exits("kube-scheduler"))
+			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
+			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
 			for _, component := range electedComponents {
-				at := r.after(component+" cp-1", "exit", 0)
+				at := r.delayUntil(component+" cp-1", "exit", 0)
 				assert.True(t, at >= 10 && at <= 17.1, "%s: %.1f", component, at)
 			}
 			assert.Empty(t, r.world.Leaders("kube-scheduler"))
@@ -62,7 +62,7 @@ func TestManagersThatLoseTheirLockExit(t *testing.T) {
 
 // The controller manager, and the scheduler before v1.22, do not handle SIGTERM. They exit with status 143 as a
 // service, or 2 as PID 1 of a container.
-func TestManagersThatAreStoppedExit(t *testing.T) {
+func TestManagerExitStatusOnSIGTERM(t *testing.T) {
 	for _, tc := range []struct {
 		release   string
 		install   spec.Install
@@ -77,8 +77,8 @@ func TestManagersThatAreStoppedExit(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tc.release, " ", tc.install), func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, 1, oneMachine(tc.release, tc.install))
-			r.fault()
+			r := newTestRig(t, 1, singleMachineSpec(tc.release, tc.install))
+			r.markFaultTime()
 			for _, component := range electedComponents {
 				if tc.install == spec.Systemd {
 					require.NoError(t, r.Systemd("cp-1").Stop(component, func() {}))
@@ -87,8 +87,8 @@ func TestManagersThatAreStoppedExit(t *testing.T) {
 				}
 			}
 			r.wait(time.Minute)
-			assert.Equal(t, []string{tc.manager}, r.exits("kube-controller-manager"))
-			assert.Equal(t, []string{tc.scheduler}, r.exits("kube-scheduler"))
+			assert.Equal(t, []string{tc.manager}, r.exitStatuses("kube-controller-manager"))
+			assert.Equal(t, []string{tc.scheduler}, r.exitStatuses("kube-scheduler"))
 			assert.NotEmpty(t, r.world.Holder("kube-controller-manager"), "it never releases")
 			assert.Equal(t, tc.release == "v1.21", r.world.Holder("kube-scheduler") != "", "it releases from v1.22 on")
 		})
@@ -97,12 +97,12 @@ func TestManagersThatAreStoppedExit(t *testing.T) {
 
 // With a v1.36 feature gate, the controller manager releases its lock as the scheduler does, and always exits with
 // status 0.
-func TestAControllerManagerReleasesItsLockIfItsGateSaysSo(t *testing.T) {
-	s := oneMachine("v1.36", spec.Systemd)
+func TestControllerManagerReleasesLockWithFeatureGate(t *testing.T) {
+	s := singleMachineSpec("v1.36", spec.Systemd)
 	s.Flags = map[string][]spec.Flag{"kube-controller-manager": {
 		{Name: "feature-gates", Value: "ControllerManagerReleaseLeaderElectionLockOnExit=true"}}}
-	r := newRig(t, 1, s)
-	r.fault()
+	r := newTestRig(t, 1, s)
+	r.markFaultTime()
 	require.NoError(t, r.Systemd("cp-1").Stop("kube-controller-manager", func() {}))
 	r.wait(time.Second)
 	assert.Empty(t, r.world.Holder("kube-controller-manager"))
@@ -112,7 +112,7 @@ func TestAControllerManagerReleasesItsLockIfItsGateSaysSo(t *testing.T) {
 	require.NoError(t, r.faults.Pause("kube-apiserver", "cp-1", time.Minute))
 	r.wait(25 * time.Second)
 	assert.Equal(t, []string{"0 leaderelection lost/stopped", "0 leaderelection lost/stopped"},
-		r.exits("kube-controller-manager"))
+		r.exitStatuses("kube-controller-manager"))
 }
 
 // Contradictory leader election flags occur only when someone edits a component's command line.
@@ -128,9 +128,9 @@ func TestManagersWithContradictingFlagsExit(t *testing.T) {
 			"255 error creating lock: endpoints lock is removed, migrate to endpointsleases",
 			"1 couldn't create resource lock: endpoints lock is removed, migrate to endpointsleases"},
 	} {
-		s := oneMachine(tc.release, spec.Systemd)
-		r := newRig(t, 1, s)
-		r.fault()
+		s := singleMachineSpec(tc.release, spec.Systemd)
+		r := newTestRig(t, 1, s)
+		r.markFaultTime()
 		for component, want := range map[string]string{"kube-controller-manager": tc.manager,
 			"kube-scheduler": tc.scheduler} { // any order: each component is checked independently
 			program, err := r.executables(r.byName["cp-1"])("/usr/local/bin/" + component)
@@ -140,7 +140,7 @@ func TestManagersWithContradictingFlagsExit(t *testing.T) {
 			argv := []string{"--kubeconfig=/etc/kubernetes/" + component[len("kube-"):] + ".conf", tc.flag}
 			status := ""
 			p := r.byName["cp-1"].machine.Start(component, func(p *hardware.Process) { program(p, argv) })
-			p.Wait(r.kernel.Root(), func(s hardware.ExitStatus) { status = fmt.Sprint(s.Code, " ", s.Why) })
+			p.Wait(r.kernel.Root(), func(s hardware.ExitStatus) { status = fmt.Sprint(s.Code, " ", s.Reason) })
 			r.wait(5 * time.Second)
 			assert.Equal(t, want, status)
 		}

@@ -10,57 +10,57 @@ import (
 )
 
 // memberSlot is an entry in etcd's member list, together with the process that serves it.
-type seat struct {
+type memberSlot struct {
 	name, machine string
 	listed, voter bool
-	running       *member // nil if the member is not running
+	running       *observedMember // nil if the member is not running
 }
 
 // memberSlots returns the entries that etcdctl member list would show, in machine order. Before etcd has first run, it
 // returns the initial members. The next call reuses the returned slice.
-func (w *world) seats() []seat {
-	w.seated = slices.Grow(w.seated[:0], len(w.members))[:len(w.members)]
-	clear(w.seated)
-	list := w.informed()
+func (w *world) memberSlots() []memberSlot {
+	w.slotBuf = slices.Grow(w.slotBuf[:0], len(w.members))[:len(w.members)]
+	clear(w.slotBuf)
+	list := w.authoritativeMember()
 	if list == nil {
 		for i := range w.members {
-			w.seated[i] = seat{name: w.members[i].Name, machine: w.members[i].Machine, listed: true, voter: true}
+			w.slotBuf[i] = memberSlot{name: w.members[i].Name, machine: w.members[i].Machine, listed: true, voter: true}
 		}
-		return w.seated
+		return w.slotBuf
 	}
 	list.EachMember(func(entry *raft.Member) {
-		taken := seat{name: entry.Name, listed: true, voter: !entry.IsLearner}
-		if taken.name == "" { // a member that has never started has no name
-			taken.name = machineOf(entry)
+		slot := memberSlot{name: entry.Name, listed: true, voter: !entry.IsLearner}
+		if slot.name == "" { // a member that has never started has no name
+			slot.name = machineOf(entry)
 		}
-		i := w.memberOf(entry, list)
-		if i < 0 || w.seated[i].listed { // the slot can be taken if two unstarted members share a machine
-			w.seated = append(w.seated, taken)
+		i := w.memberIndex(entry, list)
+		if i < 0 || w.slotBuf[i].listed { // the slot can be taken if two unstarted members share a machine
+			w.slotBuf = append(w.slotBuf, slot)
 			return
 		}
 		m := &w.members[i]
-		taken.machine = m.Machine
-		if m.seat == entry.ID && m.Up && m.id == w.clusterID {
-			taken.running = m
+		slot.machine = m.Machine
+		if m.memberID == entry.ID && m.Up && m.clusterID == w.clusterID {
+			slot.running = m
 		}
-		w.seated[i] = taken
+		w.slotBuf[i] = slot
 	})
-	w.seated = slices.DeleteFunc(w.seated, func(s seat) bool { return !s.listed })
-	return w.seated
+	w.slotBuf = slices.DeleteFunc(w.slotBuf, func(s memberSlot) bool { return !s.listed })
+	return w.slotBuf
 }
 
 // memberIndex returns the index in w.members for an entry of etcd's member list, or -1. It matches by member ID, and
 // otherwise picks a member on the peer URL's machine whose ID is not in the list.
-func (w *world) memberOf(entry *raft.Member, list memberView) int {
-	if i := slices.IndexFunc(w.members, func(m member) bool { return m.seat == entry.ID }); i >= 0 {
+func (w *world) memberIndex(entry *raft.Member, list memberView) int {
+	if i := slices.IndexFunc(w.members, func(m observedMember) bool { return m.memberID == entry.ID }); i >= 0 {
 		return i
 	}
 	machine := machineOf(entry)
-	return slices.IndexFunc(w.members, func(m member) bool { return m.Machine == machine && !lists(list, m.seat) })
+	return slices.IndexFunc(w.members, func(m observedMember) bool { return m.Machine == machine && !listsMember(list, m.memberID) })
 }
 
 // listsMember reports whether the member list of view contains the given ID.
-func lists(view memberView, id uint64) bool {
+func listsMember(view memberView, id uint64) bool {
 	found := false
 	view.EachMember(func(m *raft.Member) { found = found || m.ID == id })
 	return found
@@ -78,17 +78,17 @@ func machineOf(entry *raft.Member) string {
 
 // authoritativeMember returns the etcd member whose member list is trusted: the leader, or else the member with the
 // highest applied index, even if it has exited. It returns nil if no member has ever run.
-func (w *world) informed() memberView {
+func (w *world) authoritativeMember() memberView {
 	if w.leader >= 0 {
 		return w.members[w.leader].view
 	}
-	best := w.last
+	best := w.lastExited
 	if best != nil && best.ClusterID() != w.clusterID {
 		best = nil
 	}
 	for i := range w.members {
 		m := &w.members[i]
-		if m.view != nil && m.id == w.clusterID && (best == nil || m.Applied > best.Applied()) {
+		if m.view != nil && m.clusterID == w.clusterID && (best == nil || m.Applied > best.Applied()) {
 			best = m.view
 		}
 	}
@@ -98,18 +98,18 @@ func (w *world) informed() memberView {
 // Etcd returns the actual state of the etcd cluster. The result is cached until the next change, because several
 // observers read it after every commit.
 func (w *world) Etcd() truth.Etcd {
-	if changes := w.changes.Of[truth.EtcdState]; w.etcd.Members == nil || w.etcdRead != changes {
-		w.etcdRead, w.etcd = changes, w.readEtcd()
+	if changes := w.changes.ByInput[truth.EtcdState]; w.etcd.Members == nil || w.etcdVersion != changes {
+		w.etcdVersion, w.etcd = changes, w.readEtcd()
 	}
 	return w.etcd
 }
 
 func (w *world) readEtcd() truth.Etcd {
-	seats := w.seats()
-	center := w.majority(seats)
-	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: center != nil, Forgotten: w.forgotten}
-	for i := range seats {
-		s := &seats[i]
+	slots := w.memberSlots()
+	center := w.quorumMember(slots)
+	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: center != nil, LostWrites: w.lostRevisions}
+	for i := range slots {
+		s := &slots[i]
 		e.Members = append(e.Members, truth.Member{})
 		m := &e.Members[i]
 		if s.running != nil {
@@ -118,51 +118,51 @@ func (w *world) readEtcd() truth.Etcd {
 		}
 		m.Name = s.name
 		m.Machine = s.machine
-		m.Connected = w.hear(s.running, center)
+		m.Connected = w.areConnected(s.running, center)
 	}
 	for i := range e.Members {
 		if m := &e.Members[i]; m.Role == "leader" && m.Term == e.Term {
 			e.Leader = m.Name
 		}
 	}
-	if w.newest != nil {
-		e.Revision = w.newest.Revision()
+	if w.newestStore != nil {
+		e.Revision = w.newestStore.Revision()
 	}
-	if w.erased {
-		e.Forgotten += e.Revision
+	if w.dataErased {
+		e.LostWrites += e.Revision
 	}
 	return e
 }
 
 // quorumMember returns a voting member that has two-way connectivity with a quorum, or nil if there is none. The member
 // need not be the current leader.
-func (w *world) majority(seats []seat) *member {
+func (w *world) quorumMember(slots []memberSlot) *observedMember {
 	voters := 0
-	for i := range seats {
-		if seats[i].voter {
+	for i := range slots {
+		if slots[i].voter {
 			voters++
 		}
 	}
-	for i := range seats {
-		if !seats[i].voter {
+	for i := range slots {
+		if !slots[i].voter {
 			continue
 		}
-		heard := 0
-		for j := range seats {
-			if seats[j].voter && w.hear(seats[i].running, seats[j].running) {
-				heard++
+		reachable := 0
+		for j := range slots {
+			if slots[j].voter && w.areConnected(slots[i].running, slots[j].running) {
+				reachable++
 			}
 		}
-		if heard > voters/2 {
-			return seats[i].running
+		if reachable > voters/2 {
+			return slots[i].running
 		}
 	}
 	return nil
 }
 
 // areConnected reports whether two etcd members are running and can reach each other.
-func (w *world) hear(a, b *member) bool {
-	works := func(m *member) bool {
+func (w *world) areConnected(a, b *observedMember) bool {
+	works := func(m *observedMember) bool {
 		return m != nil && m.Up && !m.process.Stopped() && m.machine.Up() && !m.machine.Frozen()
 	}
 	dc := w.cluster.dc
@@ -170,7 +170,7 @@ func (w *world) hear(a, b *member) bool {
 }
 
 // touchEtcdLeader signals an etcd change beyond an ordinary write, such as a new leader or membership.
-func (w *world) etcdMoved() {
+func (w *world) touchEtcdLeader() {
 	w.changes.Touch(truth.EtcdState)
 	w.changes.Touch(truth.EtcdLeader)
 }
@@ -180,43 +180,43 @@ func (w *world) etcdMoved() {
 func (w *world) chooseCluster() {
 	best := 0
 	chosen := w.clusterID
-	used := w.usedCluster()
+	used := w.clusterIDInUse()
 	w.leader = -1
 	for i := range w.members {
-		m, worth := &w.members[i], 1
+		m, score := &w.members[i], 1
 		switch {
-		case !m.Up || m.id == 0:
+		case !m.Up || m.clusterID == 0:
 			continue
-		case m.Role == "leader" && m.id == used:
-			worth = 4
+		case m.Role == "leader" && m.clusterID == used:
+			score = 4
 		case m.Role == "leader":
-			worth = 3
-		case m.id == w.clusterID:
-			worth = 2
+			score = 3
+		case m.clusterID == w.clusterID:
+			score = 2
 		}
-		if worth > best {
-			best, chosen = worth, m.id
+		if score > best {
+			best, chosen = score, m.clusterID
 		}
 	}
 	for i := range w.members {
 		m := &w.members[i]
-		if m.Role == "leader" && m.id == chosen && (w.leader < 0 || m.Term > w.members[w.leader].Term) {
+		if m.Role == "leader" && m.clusterID == chosen && (w.leader < 0 || m.Term > w.members[w.leader].Term) {
 			w.leader = i
 		}
 	}
 	if chosen != w.clusterID {
 		w.clusterID = chosen
 		w.clusterName = strconv.FormatUint(chosen, 16)
-		w.looked = 0
-		w.etcdMoved()
+		w.seenRevision = 0
+		w.touchEtcdLeader()
 	}
 }
 
 // clusterIDInUse returns the etcd cluster ID seen by the first running API server that has connected to one, or 0.
-func (w *world) usedCluster() uint64 {
-	for _, h := range w.cluster.core {
+func (w *world) clusterIDInUse() uint64 {
+	for _, h := range w.cluster.coreHosts {
 		for _, p := range h.machine.Processes() {
-			if v, ok := p.View().(readyView); ok && v.EtcdCluster() != 0 {
+			if v, ok := p.View().(apiServerView); ok && v.EtcdCluster() != 0 {
 				return v.EtcdCluster()
 			}
 		}
@@ -226,14 +226,14 @@ func (w *world) usedCluster() uint64 {
 
 // canReadEtcd reports whether a machine's API server can reach a member that can serve a linearizable read. A pending
 // leader election only delays the read, so it does not count as a failure.
-func (w *world) etcdAnswers(h *host) bool {
-	leader := w.majority(w.seats())
+func (w *world) canReadEtcd(h *host) bool {
+	leader := w.quorumMember(w.memberSlots())
 	if leader == nil {
 		return false
 	}
 	for i := range w.members {
 		m := &w.members[i]
-		if (!h.Member || m.Machine == h.Name) && w.hear(m, leader) && w.cluster.dc.Reaches(h.machine, m.machine) {
+		if (!h.RunsEtcd || m.Machine == h.Name) && w.areConnected(m, leader) && w.cluster.dc.Reaches(h.machine, m.machine) {
 			return true
 		}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // runAsAdmin runs a function with an API client on the administrator's workstation and waits for it to finish.
-func typed(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) {
+func runAsAdmin(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) {
 	done := false
 	c.Machine(spec.Admin).Start("kubectl", func(process *hardware.Process) {
 		client := c.Client(process, controlplane.ClientConfig{Server: "https://" + c.spec.Endpoint(),
@@ -34,7 +34,7 @@ func typed(t testing.TB, c *Cluster, what func(p *sim.Proc, client api.Client)) 
 	}
 }
 
-func deployment(name string, replicas int32) *appsv1.Deployment {
+func newDeployment(name string, replicas int32) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	return &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
 		Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -43,19 +43,19 @@ func deployment(name string, replicas int32) *appsv1.Deployment {
 }
 
 // mustCreate creates the objects and fails the test if the API server rejects one.
-func create(t testing.TB, c *Cluster, objects ...api.Object) {
-	typed(t, c, func(p *sim.Proc, client api.Client) {
+func mustCreate(t testing.TB, c *Cluster, objects ...api.Object) {
+	runAsAdmin(t, c, func(p *sim.Proc, client api.Client) {
 		for _, object := range objects {
 			res := api.ResourceOf(object)
 			require.NotNil(t, res)
 			_, err := client.Do(p, &api.Request{Verb: api.Create, Resource: res, Namespace: object.GetNamespace(),
-				Name: object.GetName(), Object: object, Within: 30 * time.Second})
+				Name: object.GetName(), Object: object, Timeout: 30 * time.Second})
 			require.NoError(t, err)
 		}
 	})
 }
 
-func pods(c *Cluster) []*corev1.Pod {
+func defaultNamespacePods(c *Cluster) []*corev1.Pod {
 	var all []*corev1.Pod
 	for _, object := range c.World().Objects(api.Pods) {
 		if pod := object.(*corev1.Pod); pod.Namespace == "default" {
@@ -76,7 +76,7 @@ func isReady(pod *corev1.Pod) bool {
 
 func readyPods(c *Cluster) int {
 	n := 0
-	for _, pod := range pods(c) {
+	for _, pod := range defaultNamespacePods(c) {
 		if isReady(pod) {
 			n++
 		}
@@ -103,13 +103,13 @@ func eventsAfter(c *Cluster, t sim.Time, reason string) map[string]time.Duration
 // A worker running a Deployment's pod loses power and returns after eight minutes. The pod is evicted after the 50s
 // grace period plus the 300s toleration. An assertion fails if any mechanism is missing: heartbeats, taints,
 // tolerations, the ReplicaSet or the kubelet's deletion confirmation.
-func TestPodsOfALostWorkerMoveAfterTwoWaits(t *testing.T) {
-	c := start(t, 1, specOf(spec.Stacked, spec.Kubeadm, 4))
-	create(t, c, deployment("web", 4))
+func TestLostWorkerPodsMoveAfterGraceAndToleration(t *testing.T) {
+	c := startCluster(t, 1, specOf(spec.Stacked, spec.Kubeadm, 4))
+	mustCreate(t, c, newDeployment("web", 4))
 	runFor(t, c, 30*time.Second)
 	require.Equal(t, 4, readyPods(c))
 	var victim string
-	for _, pod := range pods(c) {
+	for _, pod := range defaultNamespacePods(c) {
 		if pod.Spec.NodeName == "worker-1" {
 			victim = "pod/default/" + pod.Name
 		}
@@ -117,29 +117,29 @@ func TestPodsOfALostWorkerMoveAfterTwoWaits(t *testing.T) {
 	require.NotEmpty(t, victim, "the scheduler spreads four pods over four workers")
 
 	at := c.kernel.Now()
-	c.kernel.Outside(func() { require.NoError(t, c.faults.Crash("worker-1")) })
+	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Crash("worker-1")) })
 	runFor(t, c, 8*time.Minute)
 	unknown := eventsAfter(c, at, "NodeNotReady")["node/worker-1"]
 	require.True(t, unknown >= 39*time.Second && unknown <= 56*time.Second, "Unknown after %s", unknown)
 	evicted := eventsAfter(c, at, "TaintManagerEviction")[victim]
 	require.InDelta(t, 300, (evicted - unknown).Seconds(), 0.7)
 	require.Equal(t, 4, readyPods(c), "the ReplicaSet has put another pod in its place")
-	require.Len(t, pods(c), 5, "the deleted pod stays Terminating: nobody can confirm its end")
+	require.Len(t, defaultNamespacePods(c), 5, "the deleted pod stays Terminating: nobody can confirm its end")
 
 	back := c.kernel.Now()
-	c.kernel.Outside(func() { require.NoError(t, c.faults.Start("worker-1")) })
+	c.kernel.RunExternal(func() { require.NoError(t, c.faults.Start("worker-1")) })
 	runFor(t, c, 2*time.Minute)
-	require.Len(t, pods(c), 4, "its kubelet has confirmed the end")
+	require.Len(t, defaultNamespacePods(c), 4, "its kubelet has confirmed the end")
 	require.NotZero(t, eventsAfter(c, back, "NodeReady")["node/worker-1"])
-	for _, pod := range pods(c) {
+	for _, pod := range defaultNamespacePods(c) {
 		require.NotEqual(t, "worker-1", pod.Spec.NodeName, "nothing moves back")
 	}
-	requireCausesLeadOutside(t, c, victim)
+	requireCausedByCrash(t, c, victim)
 }
 
 // requireCausedByCrash follows the cause chain of an object's eviction and requires that it starts with a machine
 // crash.
-func requireCausesLeadOutside(t *testing.T, c *Cluster, object string) {
+func requireCausedByCrash(t *testing.T, c *Cluster, object string) {
 	trace := c.kernel.Trace()
 	var last sim.EventID
 	for _, e := range trace.Events() {

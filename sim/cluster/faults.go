@@ -17,39 +17,41 @@ import (
 // faultInjector injects faults into machines, processes and the network. Each fault takes effect immediately and is
 // recorded as a trace event that is the cause of everything that follows. Its methods return an error if the target
 // does not exist or is not running.
-type faults struct {
-	cluster *Cluster
-	scope   *sim.Scope
-	over    sim.Time
-	away    map[string]*reboot        // reboots in progress, by machine name
-	victims map[string][]truth.Victim // the machines hit so far, by target; used by the fault command
+type faultInjector struct {
+	cluster      *Cluster
+	scope        *sim.Scope
+	lastFaultEnd sim.Time
+	reboots      map[string]*reboot        // reboots in progress, by machine name
+	victims      map[string][]truth.Victim // the machines hit so far, by target; used by the fault command
 }
 
 // reboot is a machine reboot in progress.
 type reboot struct {
-	due    sim.Time // when the machine powers on again
-	starts func()
+	due     sim.Time // when the machine powers on again
+	powerOn func()
 }
 
 // EndTime returns the time at which the last reboot or pause is scheduled to end.
-func (f *faults) Over() sim.Time { return f.over }
+func (f *faultInjector) EndTime() sim.Time { return f.lastFaultEnd }
 
 // recordDuration records that a self-ending fault lasts for d from now.
-func (f *faults) lasts(d time.Duration) { f.over = max(f.over, f.scope.Now().Add(d)) }
+func (f *faultInjector) recordDuration(d time.Duration) {
+	f.lastFaultEnd = max(f.lastFaultEnd, f.scope.Now().Add(d))
+}
 
-func newFaults(c *Cluster) *faults {
-	return &faults{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.Victim{},
-		away: map[string]*reboot{}}
+func newFaultInjector(c *Cluster) *faultInjector {
+	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), victims: map[string][]truth.Victim{},
+		reboots: map[string]*reboot{}}
 }
 
 // Victims returns the machines that faults have hit, keyed by the dynamic target that selected them.
-func (f *faults) Victims() map[string][]truth.Victim { return f.victims }
+func (f *faultInjector) Victims() map[string][]truth.Victim { return f.victims }
 
 // Faults returns the cluster's fault injector.
-func (c *Cluster) Faults() *faults { return c.faults }
+func (c *Cluster) Faults() *faultInjector { return c.faults }
 
 // emit records a fault in the trace and makes it the cause of subsequent events.
-func (f *faults) happen(object, reason, format string, args ...any) {
+func (f *faultInjector) emit(object, reason, format string, args ...any) {
 	f.cluster.kernel.Because(f.scope.Emit(sim.Event{Level: sim.Fault, Reason: reason, Object: object,
 		Message: fmt.Sprintf(format, args...)}))
 	f.cluster.world.changes.Touch(truth.Machines)
@@ -58,7 +60,7 @@ func (f *faults) happen(object, reason, format string, args ...any) {
 }
 
 // runningMachine returns the named machine, or an error if it does not exist or is off.
-func (f *faults) machine(name string) (*hardware.Machine, error) {
+func (f *faultInjector) runningMachine(name string) (*hardware.Machine, error) {
 	m := f.cluster.dc.Machine(name)
 	switch {
 	case m == nil:
@@ -70,22 +72,22 @@ func (f *faults) machine(name string) (*hardware.Machine, error) {
 }
 
 // Crash cuts a machine's power. A machine that is already off stays off, and any pending reboot is canceled.
-func (f *faults) Crash(machine string) error {
+func (f *faultInjector) Crash(machine string) error {
 	m := f.cluster.dc.Machine(machine)
-	delete(f.away, machine)
+	delete(f.reboots, machine)
 	switch {
 	case m == nil:
 		return fmt.Errorf("no machine %q", machine)
 	case !m.Up():
 		return nil
 	}
-	f.happen("machine/"+machine, "MachineCrashed", "%s loses power", machine)
+	f.emit("machine/"+machine, "MachineCrashed", "%s loses power", machine)
 	m.PowerOff()
 	return nil
 }
 
 // Start powers a machine on. It does nothing if the machine is already on.
-func (f *faults) Start(machine string) error {
+func (f *faultInjector) Start(machine string) error {
 	m := f.cluster.dc.Machine(machine)
 	switch {
 	case m == nil:
@@ -93,55 +95,55 @@ func (f *faults) Start(machine string) error {
 	case m.Up():
 		return nil
 	}
-	f.happen("machine/"+machine, "MachineStarted", "%s is switched on", machine)
+	f.emit("machine/"+machine, "MachineStarted", "%s is switched on", machine)
 	m.PowerOn()
 	return nil
 }
 
 // Reboot shuts a machine down cleanly and powers it on again once downtime has elapsed since the call.
-func (f *faults) Reboot(machine string, away time.Duration) error {
-	m, err := f.machine(machine)
+func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
+	m, err := f.runningMachine(machine)
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, "MachineRebooting", "%s shuts down, and starts again %s later", machine, away)
-	f.lasts(away)
-	r := &reboot{due: f.scope.Now().Add(away)}
-	r.starts = func() {
-		if f.away[machine] != r {
+	f.emit("machine/"+machine, "MachineRebooting", "%s shuts down, and starts again %s later", machine, downtime)
+	f.recordDuration(downtime)
+	r := &reboot{due: f.scope.Now().Add(downtime)}
+	r.powerOn = func() {
+		if f.reboots[machine] != r {
 			return
 		}
-		delete(f.away, machine)
+		delete(f.reboots, machine)
 		if !m.Up() {
-			f.happen("machine/"+machine, "MachineStarted", "%s starts again", machine)
+			f.emit("machine/"+machine, "MachineStarted", "%s starts again", machine)
 			m.PowerOn()
 		}
 	}
 	if !m.Stopping() { // a shutdown already in progress takes precedence
-		f.away[machine] = r
+		f.reboots[machine] = r
 	}
 	m.Shutdown(func() {
 		f.cluster.world.changes.Touch(truth.Machines)
-		f.scope.After(r.due.Sub(f.scope.Now()), "MachineStarted", r.starts)
+		f.scope.After(r.due.Sub(f.scope.Now()), "MachineStarted", r.powerOn)
 	})
 	return nil
 }
 
 // FinishReboots cuts all pending reboots short: the machines power on now, or as soon as they have shut down.
-func (f *faults) Return() {
+func (f *faultInjector) FinishReboots() {
 	for _, m := range f.cluster.dc.Machines() {
-		if r := f.away[m.Name]; r != nil {
+		if r := f.reboots[m.Name]; r != nil {
 			r.due = f.scope.Now()
 			if !m.Up() {
-				r.starts()
+				r.powerOn()
 			}
 		}
 	}
 }
 
 // findProcess returns a component's process on a running machine.
-func (f *faults) process(component, machine string) (*hardware.Process, error) {
-	m, err := f.machine(machine)
+func (f *faultInjector) findProcess(component, machine string) (*hardware.Process, error) {
+	m, err := f.runningMachine(machine)
 	if err != nil {
 		return nil, err
 	}
@@ -154,25 +156,25 @@ func (f *faults) process(component, machine string) (*hardware.Process, error) {
 }
 
 // Kill sends SIGKILL to a component. Its supervisor then restarts it.
-func (f *faults) Kill(component, machine string) error {
-	p, err := f.process(component, machine)
+func (f *faultInjector) Kill(component, machine string) error {
+	p, err := f.findProcess(component, machine)
 	if err != nil {
 		return err
 	}
-	f.happen("process/"+machine+"/"+component, "ProcessKilled", "%s on %s is killed (SIGKILL)", component, machine)
+	f.emit("process/"+machine+"/"+component, "ProcessKilled", "%s on %s is killed (SIGKILL)", component, machine)
 	p.Signal(hardware.SIGKILL)
 	return nil
 }
 
 // KillPod crashes the running containers of a pod.
-func (f *faults) KillPod(namespace, name string) error {
+func (f *faultInjector) KillPod(namespace, name string) error {
 	for _, h := range f.cluster.hosts {
 		if h.runtime == nil || !h.machine.Up() {
 			continue
 		}
 		for c := range h.runtime.Containers() {
 			if c.Namespace == namespace && c.Pod == name && c.Running {
-				f.happen("pod/"+namespace+"/"+name, "ContainerKilled", "the containers of pod %s on %s are killed", name, h.Name)
+				f.emit("pod/"+namespace+"/"+name, "ContainerKilled", "the containers of pod %s on %s are killed", name, h.Name)
 				h.runtime.Crash(namespace, name)
 				return nil
 			}
@@ -182,33 +184,33 @@ func (f *faults) KillPod(namespace, name string) error {
 }
 
 // Pause suspends a component for d, or the whole machine if component is "".
-func (f *faults) Pause(component, machine string, d time.Duration) error {
-	f.lasts(d)
+func (f *faultInjector) Pause(component, machine string, d time.Duration) error {
+	f.recordDuration(d)
 	if component == "" {
-		m, err := f.machine(machine)
+		m, err := f.runningMachine(machine)
 		if err != nil {
 			return err
 		}
-		f.happen("machine/"+machine, "MachinePaused", "%s is frozen for %s", machine, d)
+		f.emit("machine/"+machine, "MachinePaused", "%s is frozen for %s", machine, d)
 		m.Freeze()
 		f.scope.After(d, "MachineResumed", func() {
 			if m.Frozen() {
-				f.happen("machine/"+machine, "MachineResumed", "%s continues after %s", machine, d)
+				f.emit("machine/"+machine, "MachineResumed", "%s continues after %s", machine, d)
 				m.Thaw()
 			}
 		})
 		return nil
 	}
-	p, err := f.process(component, machine)
+	p, err := f.findProcess(component, machine)
 	if err != nil {
 		return err
 	}
-	f.happen("process/"+machine+"/"+component, "ProcessPaused", "%s on %s is stopped (SIGSTOP) for %s", component,
+	f.emit("process/"+machine+"/"+component, "ProcessPaused", "%s on %s is stopped (SIGSTOP) for %s", component,
 		machine, d)
 	p.Signal(hardware.SIGSTOP)
 	f.scope.After(d, "ProcessResumed", func() {
 		if p.Alive() {
-			f.happen("process/"+machine+"/"+component, "ProcessResumed", "%s on %s continues (SIGCONT)", component, machine)
+			f.emit("process/"+machine+"/"+component, "ProcessResumed", "%s on %s continues (SIGCONT)", component, machine)
 			p.Signal(hardware.SIGCONT)
 		}
 	})
@@ -216,24 +218,24 @@ func (f *faults) Pause(component, machine string, d time.Duration) error {
 }
 
 // Isolate cuts a machine off from all other machines.
-func (f *faults) Isolate(machine string) error {
-	m, err := f.machine(machine)
+func (f *faultInjector) Isolate(machine string) error {
+	m, err := f.runningMachine(machine)
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, "MachineIsolated", "%s is cut off from every other machine", machine)
+	f.emit("machine/"+machine, "MachineIsolated", "%s is cut off from every other machine", machine)
 	f.cluster.dc.Isolate(m)
 	return nil
 }
 
 // Partition blocks traffic between two groups of machines, or only from a to b if oneWay is set. With reject,
 // connections are refused instead of timing out.
-func (f *faults) Partition(a, b []string, oneWay, reject bool) error {
-	left, err := f.known(a)
+func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
+	left, err := f.findMachines(a)
 	if err != nil {
 		return err
 	}
-	right, err := f.known(b)
+	right, err := f.findMachines(b)
 	if err != nil {
 		return err
 	}
@@ -249,7 +251,7 @@ func (f *faults) Partition(a, b []string, oneWay, reject bool) error {
 		cut = "is cut off from"
 	}
 	for _, name := range append(append([]string(nil), a...), b...) {
-		f.happen("machine/"+name, "NetworkPartitioned", "%s %s %s: %s", strings.Join(a, ", "), cut,
+		f.emit("machine/"+name, "NetworkPartitioned", "%s %s %s: %s", strings.Join(a, ", "), cut,
 			strings.Join(b, ", "), how)
 	}
 	for _, from := range left {
@@ -264,7 +266,7 @@ func (f *faults) Partition(a, b []string, oneWay, reject bool) error {
 }
 
 // findMachines returns the named machines, whether they are on or off.
-func (f *faults) known(names []string) ([]*hardware.Machine, error) {
+func (f *faultInjector) findMachines(names []string) ([]*hardware.Machine, error) {
 	machines := make([]*hardware.Machine, 0, len(names))
 	for _, name := range names {
 		m := f.cluster.dc.Machine(name)
@@ -277,24 +279,24 @@ func (f *faults) known(names []string) ([]*hardware.Machine, error) {
 }
 
 // SlowLink adds latency between two machines in both directions.
-func (f *faults) SlowLink(a, b string, latency, jitter time.Duration) error {
-	m, err := f.known([]string{a, b})
+func (f *faultInjector) SlowLink(a, b string, latency, jitter time.Duration) error {
+	m, err := f.findMachines([]string{a, b})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+a, "LinkSlowed", "%s more latency between %s and %s, each way", latency, a, b)
+	f.emit("machine/"+a, "LinkSlowed", "%s more latency between %s and %s, each way", latency, a, b)
 	f.cluster.dc.SlowLink(m[0], m[1], latency, jitter)
 	f.cluster.dc.SlowLink(m[1], m[0], latency, jitter)
 	return nil
 }
 
 // DropLink drops perMillion out of every million packets between two machines, in both directions.
-func (f *faults) DropLink(a, b string, perMillion int64) error {
-	m, err := f.known([]string{a, b})
+func (f *faultInjector) DropLink(a, b string, perMillion int64) error {
+	m, err := f.findMachines([]string{a, b})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+a, "LinkLossy", "%d.%02d %% of the packets between %s and %s are lost", perMillion/10000,
+	f.emit("machine/"+a, "LinkLossy", "%d.%02d %% of the packets between %s and %s are lost", perMillion/10000,
 		perMillion/100%100, a, b)
 	f.cluster.dc.DropLink(m[0], m[1], perMillion)
 	f.cluster.dc.DropLink(m[1], m[0], perMillion)
@@ -302,12 +304,12 @@ func (f *faults) DropLink(a, b string, perMillion int64) error {
 }
 
 // Inject records a fault's event and then applies the fault to a machine, which may be powered off.
-func (f *faults) Inject(machine string, fault hardware.Injection) error {
-	m, err := f.known([]string{machine})
+func (f *faultInjector) Inject(machine string, fault hardware.Injection) error {
+	m, err := f.findMachines([]string{machine})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, fault.Reason, "%s", fault.Message)
+	f.emit("machine/"+machine, fault.Reason, "%s", fault.Message)
 	fault.Apply(m[0])
 	return nil
 }
@@ -315,13 +317,13 @@ func (f *faults) Inject(machine string, fault hardware.Injection) error {
 // LoseDisk resets a machine's disk to its state before the machine joined the cluster: only programs and their units
 // remain. Everything that kubeadm created is removed, as after kubeadm reset. Without kubeadm, the configuration is
 // installed along with the programs, so it remains too.
-func (f *faults) LoseDisk(machine string) error {
-	m, err := f.known([]string{machine})
+func (f *faultInjector) LoseDisk(machine string) error {
+	m, err := f.findMachines([]string{machine})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, "DiskLost", "the content of the disk of %s is gone", machine)
-	f.cluster.world.diskLost(machine)
+	f.emit("machine/"+machine, "DiskLost", "the content of the disk of %s is gone", machine)
+	f.cluster.world.onDiskLost(machine)
 	disk, stays := m[0].Disk(), []string{packages.StatusFile, phases.ProxyConf, balancer.K3sPath}
 	if f.cluster.spec.Install == spec.Kubeadm {
 		disk.Remove("/etc/kubernetes")
@@ -349,20 +351,20 @@ func (f *faults) LoseDisk(machine string) error {
 }
 
 // SkewClock shifts a machine's wall clock by d.
-func (f *faults) SkewClock(machine string, d time.Duration) error {
-	m, err := f.known([]string{machine})
+func (f *faultInjector) SkewClock(machine string, d time.Duration) error {
+	m, err := f.findMachines([]string{machine})
 	if err != nil {
 		return err
 	}
-	f.happen("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
-	m[0].Datacenter().Stir() // wake idle etcd members, which compare their clocks
+	f.emit("machine/"+machine, "ClockJumped", "the wall clock of %s jumps by %s", machine, d)
+	m[0].Datacenter().Wake() // wake idle etcd members, which compare their clocks
 	m[0].Clock().Skew(d)
 	return nil
 }
 
 // Heal clears the network, disk and clock faults of the named machines, or of all machines if none is named.
-func (f *faults) Heal(machines []string) error {
-	chosen, err := f.known(machines)
+func (f *faultInjector) Heal(machines []string) error {
+	chosen, err := f.findMachines(machines)
 	if err != nil {
 		return err
 	}
@@ -370,7 +372,7 @@ func (f *faults) Heal(machines []string) error {
 	if len(machines) > 0 {
 		object, whom = "machine/"+machines[0], "of "+strings.Join(machines, ", ")
 	}
-	f.happen(object, "Healed", "network, disks and clocks are healed %s", whom)
+	f.emit(object, "Healed", "network, disks and clocks are healed %s", whom)
 	f.cluster.dc.Heal(chosen...)
 	if len(chosen) == 0 {
 		chosen = f.cluster.dc.Machines()
@@ -378,7 +380,7 @@ func (f *faults) Heal(machines []string) error {
 	for _, m := range chosen {
 		m.Disk().SetSlow(0, 0)
 		m.Disk().SetFull(false)
-		m.Clock().Skew(-m.Clock().SkewNow())
+		m.Clock().Skew(-m.Clock().Offset())
 	}
 	return nil
 }

@@ -11,29 +11,29 @@ import (
 )
 
 // reachability reports whether a can reach b and whether b can reach a.
-func reaches(c *Cluster, a, b string) [2]bool {
+func reachability(c *Cluster, a, b string) [2]bool {
 	left, right := c.Machine(a), c.Machine(b)
 	return [2]bool{c.dc.Reaches(left, right), c.dc.Reaches(right, left)}
 }
 
 func TestPartitionsCutBothWaysUnlessOneWay(t *testing.T) {
-	c := start(t, 1, specOf(spec.Stacked, spec.Kubeadm, 1))
+	c := startCluster(t, 1, specOf(spec.Stacked, spec.Kubeadm, 1))
 	groups := [2][]string{{"cp-1"}, {"cp-2", "worker-1"}}
 	require.NoError(t, c.faults.Partition(groups[0], groups[1], false, false))
-	require.Equal(t, [2]bool{false, false}, reaches(c, "cp-1", "worker-1"))
-	require.Equal(t, [2]bool{true, true}, reaches(c, "cp-2", "worker-1"))
+	require.Equal(t, [2]bool{false, false}, reachability(c, "cp-1", "worker-1"))
+	require.Equal(t, [2]bool{true, true}, reachability(c, "cp-2", "worker-1"))
 	require.NoError(t, c.faults.Heal([]string{"cp-1"}))
-	require.Equal(t, [2]bool{true, true}, reaches(c, "cp-1", "worker-1"))
+	require.Equal(t, [2]bool{true, true}, reachability(c, "cp-1", "worker-1"))
 
 	require.NoError(t, c.faults.Partition(groups[0], groups[1], true, false))
-	require.Equal(t, [2]bool{false, true}, reaches(c, "cp-1", "cp-2"))
+	require.Equal(t, [2]bool{false, true}, reachability(c, "cp-1", "cp-2"))
 	require.NoError(t, c.faults.Isolate("worker-1"))
 	require.NoError(t, c.faults.Heal(nil))
-	require.Equal(t, [2]bool{true, true}, reaches(c, "worker-1", "cp-1"))
+	require.Equal(t, [2]bool{true, true}, reachability(c, "worker-1", "cp-1"))
 }
 
 func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
+	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	m := c.Machine("cp-1")
 	was := m.Disk().LongestSync()
 	m.Disk().SetSlow(time.Second, 0)
@@ -41,15 +41,15 @@ func TestHealEndsFaultsOfDisksAndClocks(t *testing.T) {
 	require.NoError(t, c.faults.SkewClock("cp-1", time.Hour))
 	require.Equal(t, time.Second, m.Disk().LongestSync())
 	require.True(t, m.Disk().Full())
-	require.Equal(t, time.Hour, m.Clock().SkewNow())
+	require.Equal(t, time.Hour, m.Clock().Offset())
 	require.NoError(t, c.faults.Heal([]string{"cp-1"}))
 	require.Equal(t, was, m.Disk().LongestSync())
 	require.False(t, m.Disk().Full())
-	require.Zero(t, m.Clock().SkewNow())
+	require.Zero(t, m.Clock().Offset())
 }
 
-func TestFaultsWithoutATargetSayWhy(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
+func TestFaultOnMissingTargetReturnsError(t *testing.T) {
+	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	require.EqualError(t, c.faults.Kill("kubelet", "cp-1"), "no process kubelet on cp-1")
 	require.EqualError(t, c.faults.Isolate("cp-9"), `no machine "cp-9"`)
 	require.EqualError(t, c.faults.KillPod("default", "web"), "no container of pod default/web runs on any machine")
@@ -58,8 +58,8 @@ func TestFaultsWithoutATargetSayWhy(t *testing.T) {
 }
 
 // A machine that loses power while paused is not resumed.
-func TestAPauseEndsWithThePower(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Systemd, 1))
+func TestCrashCancelsPause(t *testing.T) {
+	c := startCluster(t, 1, specOf(spec.Single, spec.Systemd, 1))
 	require.NoError(t, c.faults.Pause("", "worker-1", time.Minute))
 	require.NoError(t, c.faults.Crash("worker-1"))
 	runFor(t, c, 2*time.Minute)
@@ -70,21 +70,21 @@ func TestAPauseEndsWithThePower(t *testing.T) {
 
 // With shutdownGracePeriod set, a reboot first terminates the pods and marks them as disrupted. By default, they
 // restart with the machine instead.
-func TestRebootEndsPodsFirstWhereTheKubeletIsToldTo(t *testing.T) {
+func TestRebootTerminatesPodsWithGracefulShutdown(t *testing.T) {
 	for _, grace := range []string{"", "shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\n"} {
-		c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 1))
+		c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 1))
 		disk := c.Machine("worker-1").Disk()
 		text, err := disk.ReadFile(phases.KubeletConfig)
 		require.NoError(t, err)
 		require.NoError(t, disk.WriteFile(phases.KubeletConfig, append(append([]byte(nil), text...), grace...)))
 		require.NoError(t, c.Systemd("worker-1").Restart("kubelet", nil))
-		create(t, c, deployment("web", 1))
+		mustCreate(t, c, newDeployment("web", 1))
 		runFor(t, c, 20*time.Second)
-		name := pods(c)[0].Name
+		name := defaultNamespacePods(c)[0].Name
 		require.NoError(t, c.faults.Reboot("worker-1", time.Minute))
 		runFor(t, c, 3*time.Minute)
 		ended := false
-		for _, pod := range pods(c) {
+		for _, pod := range defaultNamespacePods(c) {
 			for _, condition := range pod.Status.Conditions {
 				ended = ended || pod.Name == name && condition.Reason == "TerminationByKubelet"
 			}

@@ -15,7 +15,7 @@ import (
 
 // systemDirectories lists the directories of a freshly installed OS, including those created by the CNI and containerd
 // packages.
-const directories = `/bin /boot /dev/disk/by-id /dev/disk/by-path /dev/dri /dev/mapper /dev/mqueue /dev/net
+const systemDirectories = `/bin /boot /dev/disk/by-id /dev/disk/by-path /dev/dri /dev/mapper /dev/mqueue /dev/net
 /dev/pts /dev/shm /dev/snd /etc/apparmor.d /etc/apt /etc/cni/net.d /etc/containerd /etc/default
 /etc/init.d /etc/modprobe.d
 /etc/modules-load.d /etc/network /etc/pam.d /etc/security /etc/ssh /etc/ssl/certs /etc/ssl/private
@@ -59,8 +59,8 @@ func (h *host) installSystem() {
 			disk.MakeDir(dir)
 		}
 	}
-	makeAll(directories)
-	special := map[hardware.Special]string{hardware.CharDevice: characterDevices, hardware.BlockDevice: blockDevices,
+	makeAll(systemDirectories)
+	special := map[hardware.SpecialFile]string{hardware.CharDevice: characterDevices, hardware.BlockDevice: blockDevices,
 		hardware.SocketFile: sockets}
 	if h.runtime != nil {
 		makeAll(nodeDirectories)
@@ -68,7 +68,7 @@ func (h *host) installSystem() {
 	}
 	for kind, list := range special { // any order: each kind of special file has its own paths
 		for _, path := range strings.Fields(list) {
-			h.put(path, kind)
+			h.writeContent(path, kind)
 		}
 	}
 	id := machineID(h.Name)
@@ -80,7 +80,7 @@ func (h *host) installSystem() {
 		"/etc/group": "root:x:0:\n", "/etc/fstab": "", "/etc/ssl/certs/ca-certificates.crt": "",
 		"/etc/nsswitch.conf": "hosts: files dns\n", "/etc/containerd/config.toml": "version = 3\n",
 	} {
-		h.write(path, []byte(text))
+		h.writeFile(path, []byte(text))
 	}
 }
 

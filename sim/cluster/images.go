@@ -21,13 +21,13 @@ var nginxTag = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainlin
 
 // futureNginxVersion matches versions that nginx, at two per year, will not reach for decades. Exercises use them as
 // invalid tags.
-var farFuture = regexp.MustCompile(`^1\.[6-9]\d\b`)
+var futureNginxVersion = regexp.MustCompile(`^1\.[6-9]\d\b`)
 
 // isMissingImage reports whether an image does not exist in any registry.
-func missingImage(image string) bool {
+func isMissingImage(image string) bool {
 	for _, registry := range []string{imageRegistry, oldImageRegistry} {
-		if name, ok := strings.CutPrefix(image, registry); ok && isComponent(name) {
-			return releaseOf(image) == nil
+		if name, ok := strings.CutPrefix(image, registry); ok && isComponentImage(name) {
+			return releaseOfImage(image) == nil
 		}
 	}
 	if strings.Contains(image, "@") {
@@ -38,16 +38,16 @@ func missingImage(image string) bool {
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")
 	tag, ok := strings.CutPrefix(name, "nginx:")
-	return ok && (!nginxTag.MatchString(tag) || farFuture.MatchString(tag))
+	return ok && (!nginxTag.MatchString(tag) || futureNginxVersion.MatchString(tag))
 }
 
 // isComponentImage reports whether an image name, without its registry, belongs to a Kubernetes component. Up to v1.11,
 // these names end in the CPU architecture.
-func isComponent(image string) bool {
+func isComponentImage(image string) bool {
 	name, _, _ := strings.Cut(image, ":")
 	name, _, _ = strings.Cut(name, "@")
 	switch strings.TrimSuffix(name, "-amd64") {
-	case "kube-apiserver", "kube-controller-manager", "kube-scheduler", proxyProgram:
+	case "kube-apiserver", "kube-controller-manager", "kube-scheduler", kubeProxyProgram:
 		return true
 	}
 	return false

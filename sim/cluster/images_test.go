@@ -16,7 +16,7 @@ import (
 
 // A static pod with a misspelled command never runs: every start fails and the kubelet backs off.
 func TestMisspelledProgramOfAStaticPodCannotStart(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
+	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 0))
 	const manifest = phases.ManifestDir + "/kube-scheduler.yaml"
 	disk := c.byName["cp-1"].machine.Disk()
 	text, err := disk.ReadFile(manifest)

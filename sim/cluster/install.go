@@ -18,51 +18,51 @@ import (
 
 // Paths of files that kubeadm does not manage.
 const (
-	etcdPkiDir    = "/etc/etcd/" // certificates of an etcd that runs as a systemd service
-	ownKubeconfig = "/root/.kube/config"
+	etcdPkiDir     = "/etc/etcd/" // certificates of an etcd that runs as a systemd service
+	rootKubeconfig = "/root/.kube/config"
 )
 
-func (h *host) write(path string, text []byte) { h.put(path, hardware.Bytes(text)) }
+func (h *host) writeFile(path string, text []byte) { h.writeContent(path, hardware.Bytes(text)) }
 
-func (h *host) put(path string, content hardware.Content) {
+func (h *host) writeContent(path string, content hardware.Content) {
 	_ = h.machine.Disk().WriteSync(path, content) // cannot fail: the disk of a new machine is empty
 }
 
 // copyFile copies a file from another machine.
-func (h *host) copy(from *host, path, to string) {
+func (h *host) copyFile(from *host, path, to string) {
 	content, err := from.machine.Disk().Read(path)
-	installed(err)
-	h.put(to, content)
+	mustSucceed(err)
+	h.writeContent(to, content)
 }
 
 // installPackagedService installs a systemd service whose executable comes from a package.
-func (h *host) packaged(name string, text []byte, program string) {
+func (h *host) installPackagedService(name string, text []byte, program string) {
 	packages.Unpack(h.machine, program)
-	h.service(name, text)
+	h.installService(name, text)
 }
 
 // installService writes a unit file and enables it.
-func (h *host) service(name string, text []byte) {
+func (h *host) installService(name string, text []byte) {
 	if h.startLimit > 0 {
 		text = bytes.Replace(text, []byte("[Unit]\n"), fmt.Appendf(nil, "[Unit]\nStartLimitBurst=%d\n", h.startLimit), 1)
 	}
-	h.write(systemd.UnitDir+"/"+name+".service", text)
+	h.writeFile(systemd.UnitDir+"/"+name+".service", text)
 	_ = h.init.Enable(name) // cannot fail: the unit file was just written
 }
 
 // installControlPlane installs the control plane components, either as static pods or as systemd services with the same
 // commands.
 func (c *Cluster) installControlPlane(h *host) {
-	c.credentials(h)
+	c.writeCredentials(h)
 	if c.spec.Install == spec.Kubeadm {
 		c.installStaticPods(h)
 		c.installKubelet(h)
 		return
 	}
-	if h.Member {
+	if h.RunsEtcd {
 		c.installEtcd(h)
 	}
-	for _, pod := range c.node(h).ControlPlane() {
+	for _, pod := range c.kubeadmNode(h).ControlPlane() {
 		c.installBinary(h, pod)
 	}
 }
@@ -71,29 +71,29 @@ func (c *Cluster) installControlPlane(h *host) {
 // (Kubernetes the Hard Way).
 func (c *Cluster) installBinary(h *host, pod *phases.StaticPod, settings ...string) {
 	packages.InstallBinaries(h.machine, c.release, pod.Component)
-	h.service(pod.Component, unitText(pod.Component, execStart(packages.BinDir, pod.Command),
+	h.installService(pod.Component, unitText(pod.Component, execStart(packages.BinDir, pod.Command),
 		append(settings, "Restart=on-failure", "RestartSec=5")...))
 }
 
 // installEtcd installs an etcd member as a systemd service. All such members bootstrap together as one new cluster.
 func (c *Cluster) installEtcd(h *host) {
-	n, local := c.node(h), &config.LocalEtcd{}
-	n.Cluster = &config.Cluster{Etcd: config.Etcd{Local: local}}
+	n, local := c.kubeadmNode(h), &config.LocalEtcd{}
+	n.Cluster = &config.ClusterConfiguration{Etcd: config.Etcd{Local: local}}
 	local.ExtraArgs.Flags = append([]spec.Flag{{Name: "cert-file", Value: etcdPkiDir + "etcd-server.crt"},
 		{Name: "key-file", Value: etcdPkiDir + "etcd-server.key"}, {Name: "trusted-ca-file", Value: etcdPkiDir + "ca.crt"}},
 		c.spec.Flags["etcd"]...)
 	var settings []string
 	if h.Role == spec.RoleEtcd {
-		h.etcdCertificates()
+		h.writeEtcdCertificates()
 		settings = []string{"Type=notify"}
 	}
-	c.installBinary(h, n.Etcd(peers(c.members()), "new"), settings...)
+	c.installBinary(h, n.Etcd(initialClusterPeers(c.etcdHosts()), "new"), settings...)
 }
 
 // writeEtcdCertificates writes the certificates for an etcd that kubeadm does not manage.
-func (h *host) etcdCertificates() {
-	installed(pki.Issue(h.machine, etcdPkiDir+"ca", pki.EtcdAuthority, pki.EtcdAuthority))
-	installed(pki.Issue(h.machine, etcdPkiDir+"etcd-server", h.Name, pki.EtcdAuthority))
+func (h *host) writeEtcdCertificates() {
+	mustSucceed(pki.Issue(h.machine, etcdPkiDir+"ca", pki.EtcdAuthority, pki.EtcdAuthority))
+	mustSucceed(pki.Issue(h.machine, etcdPkiDir+"etcd-server", h.Name, pki.EtcdAuthority))
 }
 
 // installKubelet installs the container runtime and the kubelet.
@@ -125,18 +125,18 @@ func (c *Cluster) installKubelet(h *host) {
 	if len(taints) > 0 {
 		flags = append(flags, "register-with-taints="+strings.Join(taints, ","))
 	}
-	installed(c.node(h).KubeletIdentity(c.authority()))
+	mustSucceed(c.kubeadmNode(h).WriteKubeletCredentials(c.caCertificate()))
 	if c.spec.Install == spec.Kubeadm {
-		installed(c.node(h).KubeletFiles())
+		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
 	} else {
-		h.write(phases.KubeletConfig, []byte(packages.KubeletConfig))
+		h.writeFile(phases.KubeletConfig, []byte(packages.KubeletConfig))
 	}
 	packages.Install(h.machine, c.release, "kubeadm", "kubectl", "kubelet")
 	h.machine.Disk().MakeDir(phases.ManifestDir) // the kubelet package creates this directory
-	h.packaged("containerd", unitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
+	h.installPackagedService("containerd", unitText("containerd container runtime", "/usr/bin/containerd", "Restart=always",
 		"RestartSec=5"), "/usr/bin/containerd")
-	h.kubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.Kubeadm)
-	h.write("/etc/cni/net.d/10-bridge.conflist", fmt.Appendf(nil, bridge, h.runtime.PodCIDR()))
+	h.installKubeletService(phases.CommandLine("kubelet", c.spec.Flags["kubelet"], flags...), c.spec.Install == spec.Kubeadm)
+	h.writeFile("/etc/cni/net.d/10-bridge.conflist", fmt.Appendf(nil, bridgeCNIConfig, h.runtime.PodCIDR()))
 	if c.spec.Addons {
 		return // with add-ons, kube-proxy runs as a DaemonSet
 	}
@@ -147,16 +147,16 @@ func (c *Cluster) installKubelet(h *host) {
 
 // installProxy installs kube-proxy as a systemd service.
 func (c *Cluster) installProxy(h *host) {
-	installed(c.node(h).ProxyIdentity(controlplane.FirstAuthority))
+	mustSucceed(c.kubeadmNode(h).WriteProxyKubeconfig(controlplane.FirstAuthority))
 	proxy := phases.CommandLine("kube-proxy", c.spec.Flags["kube-proxy"], "kubeconfig="+phases.ProxyConf,
 		"hostname-override="+h.Name)
-	h.packaged("kube-proxy", unitText("Kubernetes Kube Proxy", execStart(packages.BinDir, proxy), "Restart=always",
+	h.installPackagedService("kube-proxy", unitText("Kubernetes Kube Proxy", execStart(packages.BinDir, proxy), "Restart=always",
 		"RestartSec=5"), packages.BinDir+"kube-proxy")
 }
 
 // bridgeCNIConfig is the configuration of the CNI plugin that assigns pod IPs from the machine's range (cni.dev,
 // plugins/main/bridge).
-const bridge = `{
+const bridgeCNIConfig = `{
   "cniVersion": "1.0.0",
   "name": "bridge",
   "plugins": [
@@ -197,19 +197,19 @@ ExecStart=/usr/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELE
 
 // installKubeletService installs the kubelet's unit, either from the kubelet and kubeadm packages or for a standalone
 // binary.
-func (h *host) kubeletService(argv []string, kubeadm bool) {
+func (h *host) installKubeletService(argv []string, kubeadm bool) {
 	// As in the Debian package's unit: Restart=always, StartLimitInterval=0, RestartSec=10.
 	unit := func(start string) []byte {
 		return unitText("kubelet: The Kubernetes Node Agent", start, "Restart=always", "StartLimitInterval=0",
 			"RestartSec=10")
 	}
 	if !kubeadm {
-		h.packaged("kubelet", unit(execStart(packages.BinDir, argv)), packages.BinDir+"kubelet")
+		h.installPackagedService("kubelet", unit(execStart(packages.BinDir, argv)), packages.BinDir+"kubelet")
 		return
 	}
-	h.write("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", []byte(kubeletDropIn))
-	h.write("/etc/default/kubelet", []byte("KUBELET_EXTRA_ARGS="+strings.Join(argv[1:], " ")+"\n"))
-	h.packaged("kubelet", unit(packages.UsrBin+"kubelet"), packages.UsrBin+"kubelet")
+	h.writeFile("/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", []byte(kubeletDropIn))
+	h.writeFile("/etc/default/kubelet", []byte("KUBELET_EXTRA_ARGS="+strings.Join(argv[1:], " ")+"\n"))
+	h.installPackagedService("kubelet", unit(packages.UsrBin+"kubelet"), packages.UsrBin+"kubelet")
 }
 
 func joinSorted(labels map[string]string) string {
@@ -222,11 +222,11 @@ func joinSorted(labels map[string]string) string {
 }
 
 func (c *Cluster) installAdmin(h *host) {
-	h.copy(c.hosts[0], phases.AdminConf, ownKubeconfig)
-	installed(pki.Issue(h.machine, pki.Dir+"etcd/ca", pki.EtcdAuthority, pki.EtcdAuthority))
-	installed(pki.Issue(h.machine, pki.Dir+"etcd/server", h.Name, pki.EtcdAuthority))
-	if !c.stacked() {
-		h.etcdCertificates()
+	h.copyFile(c.hosts[0], phases.AdminConf, rootKubeconfig)
+	mustSucceed(pki.Issue(h.machine, pki.Dir+"etcd/ca", pki.EtcdAuthority, pki.EtcdAuthority))
+	mustSucceed(pki.Issue(h.machine, pki.Dir+"etcd/server", h.Name, pki.EtcdAuthority))
+	if !c.hasKubeadmEtcd() {
+		h.writeEtcdCertificates()
 	}
 	packages.Install(h.machine, c.release, "kubectl")
 	if h.proxy != nil {

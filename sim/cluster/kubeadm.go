@@ -27,17 +27,17 @@ import (
 // leader.
 
 // mustSucceed asserts that an installation step did not fail. None can, because the disks of new machines are empty.
-func installed(err error) { sim.Assert(err == nil, "the installation: %v", err) }
+func mustSucceed(err error) { sim.Assert(err == nil, "the installation: %v", err) }
 
 // kubeadmConfig returns the ClusterConfiguration that kubeadm init would have been given.
-func (c *Cluster) configuration() *config.Cluster {
-	made := &config.Cluster{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Endpoint(),
+func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
+	made := &config.ClusterConfiguration{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.Endpoint(),
 		Networking: config.Networking{PodSubnet: "10.244.0.0/16"}}
-	if !c.stacked() {
+	if !c.hasKubeadmEtcd() {
 		endpoints := []any{phases.ClientURL("127.0.0.1")} // etcd runs as a systemd service on the same machine
 		if c.spec.Topology == spec.External {
 			endpoints = nil
-			for _, h := range c.members() {
+			for _, h := range c.etcdHosts() {
 				endpoints = append(endpoints, phases.ClientURL(h.Name))
 			}
 		}
@@ -57,17 +57,17 @@ func (c *Cluster) configuration() *config.Cluster {
 }
 
 // hasKubeadmEtcd reports whether etcd is stacked on the control plane and managed by kubeadm.
-func (c *Cluster) stacked() bool {
+func (c *Cluster) hasKubeadmEtcd() bool {
 	return c.spec.Install == spec.Kubeadm && c.spec.Topology != spec.External
 }
 
 // etcdHosts returns the machines that run an etcd member.
-func (c *Cluster) members() []*host {
-	return slices.DeleteFunc(slices.Clone(c.core), func(h *host) bool { return !h.Member })
+func (c *Cluster) etcdHosts() []*host {
+	return slices.DeleteFunc(slices.Clone(c.coreHosts), func(h *host) bool { return !h.RunsEtcd })
 }
 
 // initialClusterPeers returns the NAME=URL entries of --initial-cluster for the given machines.
-func peers(hosts []*host) (list []string) {
+func initialClusterPeers(hosts []*host) (list []string) {
 	for _, h := range hosts {
 		list = append(list, h.Name+"="+phases.PeerURL(h.Name))
 	}
@@ -75,9 +75,9 @@ func peers(hosts []*host) (list []string) {
 }
 
 // kubeadmNode returns the context for running kubeadm's phases on a machine.
-func (c *Cluster) node(h *host) *phases.Node {
-	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.server(h),
-		First: h == c.hosts[0] && c.spec.Install == spec.Kubeadm}
+func (c *Cluster) kubeadmNode(h *host) *phases.Node {
+	n := &phases.Node{Machine: h.machine, Kubeadm: c.release, Release: c.release, Server: c.serverURL(h),
+		IsInit: h == c.hosts[0] && c.spec.Install == spec.Kubeadm}
 	if h.Role == spec.RoleControlPlane {
 		n.Cluster = c.config
 	}
@@ -86,28 +86,28 @@ func (c *Cluster) node(h *host) *phases.Node {
 
 // writeCredentials writes the certificates and kubeconfig files of a control plane node, backdated by the cluster's
 // age.
-func (c *Cluster) credentials(h *host) {
-	n, first := c.node(h), c.hosts[0]
+func (c *Cluster) writeCredentials(h *host) {
+	n, first := c.kubeadmNode(h), c.hosts[0]
 	h.machine.Clock().Skew(-c.spec.Age)
-	if !c.stacked() {
-		h.etcdCertificates()
-		installed(pki.Issue(h.machine, pki.Dir+"apiserver-etcd-client", "kube-apiserver-etcd-client", pki.EtcdAuthority))
+	if !c.hasKubeadmEtcd() {
+		h.writeEtcdCertificates()
+		mustSucceed(pki.Issue(h.machine, pki.Dir+"apiserver-etcd-client", "kube-apiserver-etcd-client", pki.EtcdAuthority))
 	}
-	for _, file := range phases.Shared(c.config) {
+	for _, file := range phases.SharedFiles(c.config) {
 		if h != first {
-			h.copy(first, file.Path, file.Path)
+			h.copyFile(first, file.Path, file.Path)
 		}
 	}
-	installed(n.Certificates(""))
-	installed(n.Kubeconfigs(""))
+	mustSucceed(n.WriteCertificates(""))
+	mustSucceed(n.WriteKubeconfigs(""))
 	h.machine.Clock().Skew(c.spec.Age)
-	h.copy(h, phases.AdminConf, ownKubeconfig)
+	h.copyFile(h, phases.AdminConf, rootKubeconfig)
 }
 
 // caCertificate returns the cluster's CA certificate.
-func (c *Cluster) authority() hardware.Certificate {
-	authority, err := c.node(c.hosts[0]).Authority()
-	installed(err)
+func (c *Cluster) caCertificate() hardware.Certificate {
+	authority, err := c.kubeadmNode(c.hosts[0]).CACertificate()
+	mustSucceed(err)
 	return authority
 }
 
@@ -116,32 +116,32 @@ func (c *Cluster) authority() hardware.Certificate {
 // available from every API server and from their kubeconfig's endpoint, so that they do not crash-loop. A manifest that
 // exists by then is kept.
 func (c *Cluster) installStaticPods(h *host) {
-	n := c.node(h)
+	n := c.kubeadmNode(h)
 	pods := n.Pods()
-	if h.Member && !n.First {
-		members := c.members()
-		pods[0] = n.JoinedEtcd(peers(members[:slices.Index(members, h)+1]))
+	if h.RunsEtcd && !n.IsInit {
+		members := c.etcdHosts()
+		pods[0] = n.JoinedEtcd(initialClusterPeers(members[:slices.Index(members, h)+1]))
 	}
 	pods, managers := pods[:len(pods)-2], pods[len(pods)-2:]
 	for _, pod := range pods {
-		h.put(pod.Path(), pod.Manifest())
+		h.writeContent(pod.Path(), pod.Manifest())
 	}
 	c.atFirstBoot(h, func(i *installer) {
 		servers := []string{n.ManagersServer()}
-		for _, other := range c.core {
+		for _, other := range c.coreHosts {
 			if other.Role == spec.RoleControlPlane {
-				servers = append(servers, c.node(other).OwnServer())
+				servers = append(servers, c.kubeadmNode(other).LocalServer())
 			}
 		}
 		for _, server := range servers {
 			// The controller manager exits if this read is denied, so test it as that user. The administrator would not do:
 			// before v1.29 it is in system:masters and is authorized before the server has loaded its RBAC roles.
-			i.untilAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
+			i.retryAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
 				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})
 		}
 		for _, pod := range managers {
 			if !h.machine.Disk().Exists(pod.Path()) {
-				h.put(pod.Path(), pod.Manifest())
+				h.writeContent(pod.Path(), pod.Manifest())
 			}
 		}
 	})
@@ -149,20 +149,20 @@ func (c *Cluster) installStaticPods(h *host) {
 
 // writeJoinedEtcdData writes the data directories of a stacked etcd as they would be after all nodes have joined. A
 // single member initializes its own.
-func (c *Cluster) joinEtcd() {
-	if !c.stacked() || c.spec.ControlPlanes == 1 {
+func (c *Cluster) writeJoinedEtcdData() {
+	if !c.hasKubeadmEtcd() || c.spec.ControlPlanes == 1 {
 		return
 	}
-	var joined []raft.Joined
-	for _, h := range c.members() {
-		joined = append(joined, raft.Joined{Disk: h.machine.Disk(), Command: c.node(h).Etcd(nil, "").Command[1:]})
+	var joined []raft.JoinedMember
+	for _, h := range c.etcdHosts() {
+		joined = append(joined, raft.JoinedMember{Disk: h.machine.Disk(), Command: c.kubeadmNode(h).Etcd(nil, "").Command[1:]})
 	}
-	raft.WriteJoined(c.kernel, c.release.EtcdVersion(), c.kernel.Wall(0).Add(-c.spec.Age), joined)
+	raft.WriteJoinedCluster(c.kernel, c.release.EtcdVersion(), c.kernel.Wall(0).Add(-c.spec.Age), joined)
 }
 
 // installRetryInterval is how often kubeadm retries an API call (kubeadmconstants.KubernetesAPICallRetryInterval,
 // v1.36).
-const markEvery = 500 * time.Millisecond
+const installRetryInterval = 500 * time.Millisecond
 
 // installer is the kubeadm process that runs during a machine's first boot.
 type installer struct {
@@ -187,24 +187,24 @@ func (c *Cluster) atFirstBoot(h *host, install func(*installer)) {
 }
 
 // retry sends a request as the administrator until the server accepts it.
-func (i *installer) until(server string, r *api.Request) { i.untilAs("kubernetes-admin", server, r) }
+func (i *installer) retry(server string, r *api.Request) { i.retryAs("kubernetes-admin", server, r) }
 
 // retryAs sends a request as the given user until the server accepts it.
-func (i *installer) untilAs(user, server string, r *api.Request) {
+func (i *installer) retryAs(user, server string, r *api.Request) {
 	client := i.cluster.Client(i.process, controlplane.ClientConfig{Server: server, User: user,
 		UserAgent: "kubeadm/" + i.cluster.release.Version()})
-	r.Within = 10 * time.Second
+	r.Timeout = 10 * time.Second
 	for {
 		if _, err := client.Do(i.proc, r); err == nil || api.IsAlreadyExists(err) {
 			return
 		}
-		i.proc.Sleep(markEvery)
+		i.proc.Sleep(installRetryInterval)
 	}
 }
 
 // defaultStorageClass returns the cluster's default StorageClass. Like those of the major clouds, it provisions a disk
 // when the first pod uses it.
-func defaultClass() *storagev1.StorageClass {
+func defaultStorageClass() *storagev1.StorageClass {
 	return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard",
 		Annotations: map[string]string{api.DefaultClassAnnotation: "true"}}, Provisioner: "disk.csi.ksim.dev",
 		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
@@ -212,24 +212,24 @@ func defaultClass() *storagev1.StorageClass {
 
 // bootstrapTokenTTL is the --token-ttl of the installation. It is arbitrarily short, because the token is needed only
 // for the initial joins.
-const tokenTerm = time.Hour
+const bootstrapTokenTTL = time.Hour
 
 // finishCluster sends the requests of kubeadm's upload-config, mark-control-plane and bootstrap-token phases, and
 // creates the default StorageClass that most distributions include.
 func (c *Cluster) finishCluster(admin *host) {
-	requests := []*api.Request{phases.Create(api.StorageClasses, defaultClass())}
+	requests := []*api.Request{phases.CreateRequest(api.StorageClasses, defaultStorageClass())}
 	if c.spec.Install == spec.Kubeadm {
-		n := c.node(c.hosts[0])
-		own, kubelets := n.Configuration()
-		requests = append(requests, phases.Create(api.ConfigMaps, own), phases.Create(api.ConfigMaps, kubelets))
-		bootstrap, err := n.Bootstrap(n.NewToken(), tokenTerm-c.spec.Age)
-		installed(err)
-		if c.spec.Age >= tokenTerm || c.spec.Restored != nil { // the bootstrap token would already have expired and been deleted
+		n := c.kubeadmNode(c.hosts[0])
+		own, kubelets := n.ConfigMaps()
+		requests = append(requests, phases.CreateRequest(api.ConfigMaps, own), phases.CreateRequest(api.ConfigMaps, kubelets))
+		bootstrap, err := n.BootstrapRequests(n.NewToken(), bootstrapTokenTTL-c.spec.Age)
+		mustSucceed(err)
+		if c.spec.Age >= bootstrapTokenTTL || c.spec.Restored != nil { // the bootstrap token would already have expired and been deleted
 			bootstrap = bootstrap[1:]
 		}
-		for _, h := range c.core {
+		for _, h := range c.coreHosts {
 			if h.Role == spec.RoleControlPlane {
-				requests = append(requests, &api.Request{Verb: api.Patch, Resource: api.Nodes, Name: h.Name, Patch: n.Mark(),
+				requests = append(requests, &api.Request{Verb: api.Patch, Resource: api.Nodes, Name: h.Name, Patch: n.MarkControlPlanePatch(),
 					PatchType: types.StrategicMergePatchType})
 			}
 		}
@@ -238,11 +238,11 @@ func (c *Cluster) finishCluster(admin *host) {
 	c.atFirstBoot(admin, func(i *installer) {
 		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP { // kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
 			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })
-			i.until("https://"+c.hosts[0].Name+":6443", requests[first])
+			i.retry("https://"+c.hosts[0].Name+":6443", requests[first])
 			requests = slices.Delete(requests, first, first+1)
 		}
 		for _, r := range requests {
-			i.until("https://"+c.spec.Endpoint(), r)
+			i.retry("https://"+c.spec.Endpoint(), r)
 		}
 	})
 }

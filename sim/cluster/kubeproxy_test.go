@@ -15,10 +15,10 @@ import (
 // A Service's rules follow its endpoints and survive the loss of kube-proxy and the API server, becoming stale. They do
 // not survive a reboot.
 func TestRulesOfAServiceFreezeWithTheControlPlane(t *testing.T) {
-	c := start(t, 1, specOf(spec.Single, spec.Kubeadm, 2))
-	web := deployment("web", 2)
+	c := startCluster(t, 1, specOf(spec.Single, spec.Kubeadm, 2))
+	web := newDeployment("web", 2)
 	web.Spec.Template.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80}}
-	create(t, c, web, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
+	mustCreate(t, c, web, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
 		Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}, Ports: []corev1.ServicePort{{Port: 80}}}})
 	runFor(t, c, 20*time.Second)
 	address := ""

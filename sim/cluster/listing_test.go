@@ -17,12 +17,12 @@ import (
 
 // After any sequence of changes, the cache must match a sorted map of the objects, and so must the state of a follower
 // that sees only the change log.
-func TestListingFollowsChanges(t *testing.T) {
+func TestObjectCacheFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := &listing{first: 1}
+		l := &objectCache{logStart: 1}
 		model := map[string]int64{}
 		revision := int64(0)
-		told, position := map[string]bool{}, uint64(0)
+		followed, position := map[string]bool{}, uint64(0)
 		decode := func(kv, was *mvcc.KeyValue, before api.Object) api.Object {
 			require.Equal(t, was == nil, before == nil)
 			if was != nil {
@@ -41,7 +41,7 @@ func TestListingFollowsChanges(t *testing.T) {
 				} else {
 					model[key] = revision
 				}
-				l.note(kv)
+				l.enqueue(kv)
 			}
 			l.update(decode)
 			var want, have []string
@@ -59,24 +59,24 @@ func TestListingFollowsChanges(t *testing.T) {
 			position = now
 			if !known {
 				for _, name := range have {
-					told[name] = true
+					followed[name] = true
 				}
 			}
 			for _, c := range changes {
-				if c.Was != nil {
-					delete(told, c.Was.GetName())
+				if c.Old != nil {
+					delete(followed, c.Old.GetName())
 				}
-				if c.Is != nil {
-					told[c.Is.GetName()] = true
+				if c.New != nil {
+					followed[c.New.GetName()] = true
 				}
 			}
-			require.ElementsMatch(t, have, slices.Collect(maps.Keys(told)))
+			require.ElementsMatch(t, have, slices.Collect(maps.Keys(followed)))
 		}
 	})
 }
 
 // Each etcd key must belong to exactly one resource, so that the first matching prefix is the right one.
-func TestResourcesLieApart(t *testing.T) {
+func TestResourcePrefixesAreUnique(t *testing.T) {
 	prefixes := map[string]string{}
 	for _, res := range api.Resources() {
 		require.Empty(t, prefixes[res.Prefix], "%s lies where %s does", res.Plural, prefixes[res.Prefix])

@@ -14,25 +14,25 @@ import (
 // watches, and CPU time.
 
 const (
-	loadPrefix   = "/ksim/load/"
-	loadKeys     = 1000 // an arbitrary key count; loadBytes is roughly the size of a Lease
-	loadBytes    = 512
-	loadTimeout  = 10 * time.Second    // a heuristic: the time after which a kubelet abandons a Lease renewal
-	statusPeriod = 300                 // the kubelet's nodeStatusReportFrequency, in seconds
-	perNode      = statusPeriod/10 + 1 // Lease and status writes per node in one statusPeriod
+	loadPrefix    = "/ksim/load/"
+	loadKeys      = 1000 // an arbitrary key count; loadBytes is roughly the size of a Lease
+	loadBytes     = 512
+	loadTimeout   = 10 * time.Second    // a heuristic: the time after which a kubelet abandons a Lease renewal
+	statusPeriod  = 300                 // the kubelet's nodeStatusReportFrequency, in seconds
+	writesPerNode = statusPeriod/10 + 1 // Lease and status writes per node in one statusPeriod
 )
 
 // installLoad makes the administrator's machine, which never fails, send the background write load to the etcd members
 // in turn.
 func (c *Cluster) installLoad(h *host) {
 	load := c.spec.Load
-	perPeriod := load.Writes*statusPeriod + max(load.Nodes-c.spec.Nodes(), 0)*perNode
+	perPeriod := load.Writes*statusPeriod + max(load.Nodes-c.spec.NodeCount(), 0)*writesPerNode
 	if perPeriod == 0 {
 		return
 	}
 	config := raft.ClientConfig{KeepAliveTime: 30 * time.Second, KeepAliveTimeout: 10 * time.Second} // the same keepalive settings as an API server's etcd client
 	for _, member := range c.hosts {
-		if member.Member {
+		if member.RunsEtcd {
 			config.Endpoints = append(config.Endpoints, member.Name+":2379")
 		}
 	}

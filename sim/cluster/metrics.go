@@ -14,18 +14,18 @@ import (
 )
 
 // startStandIns starts whatever ksim models of a container whose real program it does not run.
-func (c *Cluster) unplayed(container *containerd.Container) {
+func (c *Cluster) startStandIns(container *containerd.Container) {
 	if strings.HasPrefix(path.Base(container.Image), "metrics-server") {
-		container.Accompany(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })
+		container.RunCompanion(func(p *hardware.Process) func(*hardware.Call) bool { return c.serveMetrics(p, container) })
 		return
 	}
-	c.makeSecrets(container)
+	c.startSecretStandIns(container)
 }
 
 // serveMetrics runs the metrics server in a container. In a copy of a real cluster it serves no metrics, because the
 // copy has none of the real load and its autoscalers would scale everything down to the minimum.
 func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Container) func(*hardware.Call) bool {
-	answer := func(call *hardware.Call, _ metrics.Query) {
+	serve := func(call *hardware.Call, _ metrics.Query) {
 		call.Fail(apierrors.NewServiceUnavailable("ksim does not know the load of the cluster that this one is a copy of"))
 	}
 	if c.spec.Restored == nil {
@@ -36,7 +36,7 @@ func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Contai
 			}
 		}
 		reader, _ := c.clientsOf(p, container)
-		answer = metricsserver.Start(p, reader, resolution).Answer
+		serve = metricsserver.Start(p, reader, resolution).Serve
 	}
 	return func(call *hardware.Call) bool {
 		get, ok := call.Request.(hardware.HTTPGet)
@@ -45,7 +45,7 @@ func (c *Cluster) serveMetrics(p *hardware.Process, container *containerd.Contai
 		}
 		q, ok := metrics.Parse(get.HTTPPath())
 		if ok {
-			answer(call, q)
+			serve(call, q)
 		}
 		return ok
 	}

@@ -25,23 +25,23 @@ import (
 // at node ports and plugin-specific policy kinds.
 
 // flowEndpoint is one end of a connection.
-type party struct {
+type flowEndpoint struct {
 	ip  netip.Addr
 	pod *corev1.Pod // nil for a machine or an address outside the cluster
 }
 
 // filterFlow reports whether NetworkPolicies allow a new connection. If they do not, by is the trace event that wrote
 // the isolating policy.
-func (c *Cluster) filter(f hardware.Flow) (passes bool, by sim.EventID) {
+func (c *Cluster) filterFlow(f hardware.Flow) (passes bool, by sim.EventID) {
 	policies := c.world.Objects(api.NetworkPolicies)
 	if len(policies) == 0 || f.Source == f.Destination || c.kernel.Broken("NetworkPolicy") {
 		return true, 0
 	}
-	from, to := c.partyAt(f.From, f.Source), c.partyAt(f.To, f.Destination)
-	judge := policyJudge{cluster: c, flow: f, to: to.pod}
-	isolating := judge.isolating(policies, networkingv1.PolicyTypeEgress, from.pod, to)
-	if isolating == nil && (from.pod != nil || f.From != f.To && !c.hadOtherAddress(f.From)) {
-		isolating = judge.isolating(policies, networkingv1.PolicyTypeIngress, to.pod, from)
+	from, to := c.endpointAt(f.From, f.Source), c.endpointAt(f.To, f.Destination)
+	evaluator := policyEvaluator{cluster: c, flow: f, destPod: to.pod}
+	isolating := evaluator.blockingPolicy(policies, networkingv1.PolicyTypeEgress, from.pod, to)
+	if isolating == nil && (from.pod != nil || f.From != f.To && !c.isCopiedControlPlane(f.From)) {
+		isolating = evaluator.blockingPolicy(policies, networkingv1.PolicyTypeIngress, to.pod, from)
 	}
 	if isolating == nil {
 		return true, 0
@@ -51,17 +51,17 @@ func (c *Cluster) filter(f hardware.Flow) (passes bool, by sim.EventID) {
 
 // isCopiedControlPlane reports whether a machine is a control plane node in a copy of a real cluster. That cluster's
 // policies allow its API servers by IP addresses that the copy does not have.
-func (c *Cluster) hadOtherAddress(m *hardware.Machine) bool {
+func (c *Cluster) isCopiedControlPlane(m *hardware.Machine) bool {
 	h := c.byName[m.Name]
 	return c.spec.Restored != nil && h != nil && h.Role == spec.RoleControlPlane
 }
 
 // endpointAt returns the pod or machine that has the given address on machine m. A nil machine denotes the built-in DNS
 // of a cluster without CoreDNS, which stands in for kubeadm's CoreDNS pods.
-func (c *Cluster) partyAt(m *hardware.Machine, address string) party {
+func (c *Cluster) endpointAt(m *hardware.Machine, address string) flowEndpoint {
 	ip, _ := netip.ParseAddr(address) // an invalid address matches no ipBlock
 	if m == nil {
-		return party{ip, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem,
+		return flowEndpoint{ip, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem,
 			Labels: map[string]string{"k8s-app": "kube-dns"}}, Spec: corev1.PodSpec{Containers: []corev1.Container{{
 			Ports: []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: corev1.ProtocolUDP}}}}}}}
 	}
@@ -69,33 +69,33 @@ func (c *Cluster) partyAt(m *hardware.Machine, address string) party {
 		uid := runtime.PodAt(address)
 		for _, pod := range c.world.Objects(api.Pods) {
 			if pod.GetUID() == uid {
-				return party{ip, pod.(*corev1.Pod)}
+				return flowEndpoint{ip, pod.(*corev1.Pod)}
 			}
 		}
 	}
-	return party{ip: ip}
+	return flowEndpoint{ip: ip}
 }
 
 // policyEvaluator evaluates NetworkPolicies for one connection.
-type policyJudge struct {
+type policyEvaluator struct {
 	cluster *Cluster
 	flow    hardware.Flow
-	to      *corev1.Pod // the destination pod, used to resolve named ports; nil if the destination is not a pod
+	destPod *corev1.Pod // the destination pod, used to resolve named ports; nil if the destination is not a pod
 }
 
 // blockingPolicy returns a policy that isolates pod in the given direction. It returns nil if there is none, or if any
 // policy has a rule that allows the connection with other.
-func (j *policyJudge) isolating(policies []api.Object, direction networkingv1.PolicyType, pod *corev1.Pod,
-	other party) (found *networkingv1.NetworkPolicy) {
+func (j *policyEvaluator) blockingPolicy(policies []api.Object, direction networkingv1.PolicyType, pod *corev1.Pod,
+	other flowEndpoint) (found *networkingv1.NetworkPolicy) {
 	for _, obj := range policies {
 		policy := obj.(*networkingv1.NetworkPolicy)
 		if pod == nil || policy.Namespace != pod.Namespace || !slices.Contains(policy.Spec.PolicyTypes, direction) ||
-			!matches(&policy.Spec.PodSelector, pod.Labels) {
+			!selectorMatches(&policy.Spec.PodSelector, pod.Labels) {
 			continue
 		}
 		allows := func(peers []networkingv1.NetworkPolicyPeer, ports []networkingv1.NetworkPolicyPort) bool {
-			return (len(ports) == 0 || slices.ContainsFunc(ports, j.isPort)) && (len(peers) == 0 ||
-				slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool { return j.isPeer(p, policy, other) }))
+			return (len(ports) == 0 || slices.ContainsFunc(ports, j.matchesPort)) && (len(peers) == 0 ||
+				slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool { return j.matchesPeer(p, policy, other) }))
 		}
 		for _, rule := range policy.Spec.Ingress {
 			if direction == networkingv1.PolicyTypeIngress && allows(rule.From, rule.Ports) {
@@ -114,13 +114,13 @@ func (j *policyJudge) isolating(policies []api.Object, direction networkingv1.Po
 	return found
 }
 
-func matches(selector *metav1.LabelSelector, set map[string]string) bool {
+func selectorMatches(selector *metav1.LabelSelector, set map[string]string) bool {
 	s, err := metav1.LabelSelectorAsSelector(selector)
 	return err == nil && s.Matches(labels.Set(set))
 }
 
 // matchesPeer reports whether a policy's from or to entry matches the other end of the connection.
-func (j *policyJudge) isPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other party) bool {
+func (j *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other flowEndpoint) bool {
 	holds := func(cidr string) bool {
 		prefix, err := netip.ParsePrefix(cidr)
 		return err == nil && prefix.Contains(other.ip)
@@ -128,18 +128,18 @@ func (j *policyJudge) isPeer(peer networkingv1.NetworkPolicyPeer, in *networking
 	switch {
 	case peer.IPBlock != nil:
 		return holds(peer.IPBlock.CIDR) && !slices.ContainsFunc(peer.IPBlock.Except, holds)
-	case other.pod == nil, peer.PodSelector != nil && !matches(peer.PodSelector, other.pod.Labels):
+	case other.pod == nil, peer.PodSelector != nil && !selectorMatches(peer.PodSelector, other.pod.Labels):
 		return false
 	case peer.NamespaceSelector == nil:
 		return other.pod.Namespace == in.Namespace
 	}
 	return slices.ContainsFunc(j.cluster.world.Objects(api.Namespaces), func(ns api.Object) bool {
-		return ns.GetName() == other.pod.Namespace && matches(peer.NamespaceSelector, ns.GetLabels())
+		return ns.GetName() == other.pod.Namespace && selectorMatches(peer.NamespaceSelector, ns.GetLabels())
 	})
 }
 
 // matchesPort reports whether a policy's ports entry matches the connection's destination port.
-func (j *policyJudge) isPort(port networkingv1.NetworkPolicyPort) bool {
+func (j *policyEvaluator) matchesPort(port networkingv1.NetworkPolicyPort) bool {
 	protocol, number := corev1.Protocol(j.flow.Protocol), int32(j.flow.Port)
 	switch {
 	case ptr.Deref(port.Protocol, corev1.ProtocolTCP) != protocol:
@@ -148,10 +148,10 @@ func (j *policyJudge) isPort(port networkingv1.NetworkPolicyPort) bool {
 		return true
 	case port.Port.Type == intstr.Int:
 		return port.Port.IntVal <= number && number <= ptr.Deref(port.EndPort, port.Port.IntVal)
-	case j.to == nil:
+	case j.destPod == nil:
 		return false
 	}
-	containers := slices.Concat(j.to.Spec.Containers, j.to.Spec.InitContainers)
+	containers := slices.Concat(j.destPod.Spec.Containers, j.destPod.Spec.InitContainers)
 	return slices.ContainsFunc(containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
 			return p.Name == port.Port.StrVal && p.ContainerPort == number && p.Protocol == protocol

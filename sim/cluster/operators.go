@@ -25,30 +25,30 @@ import (
 // and all other operators.
 
 // secretOperatorSpec describes an operator that creates a Secret for each of its custom resources.
-type secretMaker struct {
-	image      string   // substring that identifies the operator's image
-	definition string   // name of the CRD that the operator watches
-	name       []string // path of the field that names the Secret; if unset, the custom resource's name is used
-	kind       corev1.SecretType
-	keys       func(spec map[string]any) []string
-	owned      bool // the Secret is owned by, and deleted with, the custom resource
-	done       map[string]any
+type secretOperatorSpec struct {
+	image          string   // substring that identifies the operator's image
+	crdName        string   // name of the CRD that the operator watches
+	secretNamePath []string // path of the field that names the Secret; if unset, the custom resource's name is used
+	secretType     corev1.SecretType
+	keys           func(spec map[string]any) []string
+	owned          bool // the Secret is owned by, and deleted with, the custom resource
+	readyCondition map[string]any
 }
 
 // secretOperators lists the operators that ksim simulates.
-var secretMakers = [...]secretMaker{
-	{image: "cert-manager-controller", definition: "certificates.cert-manager.io", name: []string{"spec", "secretName"},
-		kind: corev1.SecretTypeTLS, keys: func(map[string]any) []string { return []string{"ca.crt", "tls.crt", "tls.key"} },
-		done: map[string]any{"type": "Ready", "status": "True", "reason": "Ready",
+var secretOperators = [...]secretOperatorSpec{
+	{image: "cert-manager-controller", crdName: "certificates.cert-manager.io", secretNamePath: []string{"spec", "secretName"},
+		secretType: corev1.SecretTypeTLS, keys: func(map[string]any) []string { return []string{"ca.crt", "tls.crt", "tls.key"} },
+		readyCondition: map[string]any{"type": "Ready", "status": "True", "reason": "Ready",
 			"message": "Certificate is up to date and has not expired"}},
-	{image: "external-secrets", definition: "externalsecrets.external-secrets.io",
-		name: []string{"spec", "target", "name"}, kind: corev1.SecretTypeOpaque, keys: keysOfData, owned: true,
-		done: map[string]any{"type": "Ready", "status": "True", "reason": "SecretSynced", "message": "secret synced"}},
-	{image: "sealed-secrets", definition: "sealedsecrets.bitnami.com", kind: corev1.SecretTypeOpaque, keys: keysOfSealed,
-		owned: true, done: map[string]any{"type": "Synced", "status": "True"}},
+	{image: "external-secrets", crdName: "externalsecrets.external-secrets.io",
+		secretNamePath: []string{"spec", "target", "name"}, secretType: corev1.SecretTypeOpaque, keys: externalSecretKeys, owned: true,
+		readyCondition: map[string]any{"type": "Ready", "status": "True", "reason": "SecretSynced", "message": "secret synced"}},
+	{image: "sealed-secrets", crdName: "sealedsecrets.bitnami.com", secretType: corev1.SecretTypeOpaque, keys: sealedSecretKeys,
+		owned: true, readyCondition: map[string]any{"type": "Synced", "status": "True"}},
 }
 
-func keysOfData(spec map[string]any) []string {
+func externalSecretKeys(spec map[string]any) []string {
 	var keys []string
 	list, _, _ := unstructured.NestedSlice(spec, "data")
 	for _, item := range list {
@@ -60,18 +60,18 @@ func keysOfData(spec map[string]any) []string {
 	return keys
 }
 
-func keysOfSealed(spec map[string]any) []string {
+func sealedSecretKeys(spec map[string]any) []string {
 	data, _, _ := unstructured.NestedMap(spec, "encryptedData")
 	return slices.Sorted(maps.Keys(data))
 }
 
 // secretIssueDelay is how long an operator takes to create a Secret. An estimate for a certificate that needs no
 // external CA; not measured.
-const issueTime = 2 * time.Second
+const secretIssueDelay = 2 * time.Second
 
 // secretOperator is a running stand-in for the part of an operator that creates Secrets.
-type operator struct {
-	secretMaker
+type secretOperator struct {
+	secretOperatorSpec
 	process        *hardware.Process
 	container      *containerd.Container
 	reader, writer api.Client
@@ -79,70 +79,70 @@ type operator struct {
 }
 
 // runSecretOperator starts the stand-in for an operator. It runs as long as the container does.
-func (c *Cluster) operate(p *hardware.Process, container *containerd.Container, m secretMaker) {
-	o := &operator{secretMaker: m, process: p, container: container}
+func (c *Cluster) runSecretOperator(p *hardware.Process, container *containerd.Container, m secretOperatorSpec) {
+	o := &secretOperator{secretOperatorSpec: m, process: p, container: container}
 	o.reader, o.writer = c.clientsOf(p, container)
 	definitions := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{
-		Resource: api.CustomResourceDefinitions, Fields: fields.OneTermEqualSelector("metadata.name", m.definition)})
-	definitions.Handle(controlplane.Handler[api.Object]{OnAdd: o.defined,
-		OnUpdate: func(_, obj api.Object) { o.defined(obj) }})
+		Resource: api.CustomResourceDefinitions, Fields: fields.OneTermEqualSelector("metadata.name", m.crdName)})
+	definitions.Handle(controlplane.Handler[api.Object]{OnAdd: o.onCRD,
+		OnUpdate: func(_, obj api.Object) { o.onCRD(obj) }})
 	definitions.Start()
 }
 
 // onCRD starts watching the custom resources once their CRD is established.
-func (o *operator) defined(definition api.Object) {
-	d, _, err := crd.Read(definition.(*unstructured.Unstructured))
-	if err != nil || !d.True(crd.Established) || d.Preferred() == nil || o.resource != nil {
+func (o *secretOperator) onCRD(definition api.Object) {
+	d, _, err := crd.Parse(definition.(*unstructured.Unstructured))
+	if err != nil || !d.IsConditionTrue(crd.Established) || d.PreferredVersion() == nil || o.resource != nil {
 		return
 	}
-	o.resource = api.CustomResource(d, d.Preferred())
+	o.resource = api.CustomResource(d, d.PreferredVersion())
 	resources := controlplane.NewInformer[api.Object](o.reader, controlplane.InformerConfig{Resource: o.resource})
-	resources.Handle(controlplane.Handler[api.Object]{OnAdd: o.changed, OnUpdate: func(old, obj api.Object) {
+	resources.Handle(controlplane.Handler[api.Object]{OnAdd: o.onResourceChanged, OnUpdate: func(old, obj api.Object) {
 		if old.GetGeneration() != obj.GetGeneration() {
-			o.changed(obj)
+			o.onResourceChanged(obj)
 		}
 	}})
 	resources.Start()
 }
 
-func (o *operator) changed(obj api.Object) {
+func (o *secretOperator) onResourceChanged(obj api.Object) {
 	if o.container.State != containerd.Running {
 		o.process.Exit(0, "its container has ended")
 		return
 	}
 	o.process.Go("issue", func(p *sim.Proc) {
-		p.Sleep(issueTime)
+		p.Sleep(secretIssueDelay)
 		o.issue(p, obj.(*unstructured.Unstructured))
 	})
 }
 
 // issue creates the Secret for a custom resource, if the operator's ServiceAccount is allowed to, and reports success
 // in the resource's status.
-func (o *operator) issue(p *sim.Proc, of *unstructured.Unstructured) {
-	name := of.GetName()
-	if len(o.name) > 0 {
-		if named, _, _ := unstructured.NestedString(of.Object, o.name...); named != "" {
+func (o *secretOperator) issue(p *sim.Proc, obj *unstructured.Unstructured) {
+	name := obj.GetName()
+	if len(o.secretNamePath) > 0 {
+		if named, _, _ := unstructured.NestedString(obj.Object, o.secretNamePath...); named != "" {
 			name = named
 		}
 	}
-	spec, _, _ := unstructured.NestedMap(of.Object, "spec")
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: of.GetNamespace(), Name: name,
-		Annotations: madeFor(o.container)}, Type: o.kind, Data: map[string][]byte{}}
+	spec, _, _ := unstructured.NestedMap(obj.Object, "spec")
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: obj.GetNamespace(), Name: name,
+		Annotations: standInAnnotations(o.container)}, Type: o.secretType, Data: map[string][]byte{}}
 	for _, key := range o.keys(spec) {
 		secret.Data[key] = []byte("ksim")
 	}
 	if o.owned {
-		secret.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(of, of.GroupVersionKind())}
+		secret.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(obj, obj.GroupVersionKind())}
 	}
 	if _, err := api.CreateObject(p, o.writer, secret); err != nil && !api.IsAlreadyExists(err) {
 		return // the ServiceAccount is not authorized to create the Secret
 	}
-	next := of.DeepCopy()
-	done := maps.Clone(o.done)
+	next := obj.DeepCopy()
+	done := maps.Clone(o.readyCondition)
 	done["lastTransitionTime"] = o.process.Machine().Clock().Now().UTC().Format(time.RFC3339)
 	if unstructured.SetNestedSlice(next.Object, []any{done}, "status", "conditions") != nil {
 		return
 	}
 	_, _ = o.writer.Do(p, &api.Request{Verb: api.Update, Resource: o.resource, Subresource: "status",
-		Namespace: of.GetNamespace(), Name: of.GetName(), Object: next}) // errors are ignored: the update may be forbidden or may conflict
+		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: next}) // errors are ignored: the update may be forbidden or may conflict
 }

@@ -22,14 +22,14 @@ import (
 	"ksim/sim/raft"
 )
 
-const proxyProgram = "kube-proxy"
+const kubeProxyProgram = "kube-proxy"
 
 // controlPlanePrograms returns the executables of a release's control plane and of an etcd version, by name. Their argv
 // does not include the program name.
-func (c *Cluster) programs(r *api.Release, etcd string) map[string]systemd.Program {
+func (c *Cluster) controlPlanePrograms(r *api.Release, etcd string) map[string]systemd.Program {
 	component := func(name string, main func(p *hardware.Process, argv []string, version string)) systemd.Program {
 		return func(p *hardware.Process, argv []string) {
-			c.skew.started(instance{component: name, process: p, release: r, argv: argv})
+			c.skew.onStart(componentInstance{component: name, process: p, release: r, argv: argv})
 			main(p, argv, r.Version())
 		}
 	}
@@ -47,44 +47,44 @@ func (c *Cluster) programs(r *api.Release, etcd string) map[string]systemd.Progr
 // determines the release.
 func (c *Cluster) containerProgram(name, image string) containerd.Program {
 	release, etcd := c.release, c.release.EtcdVersion()
-	if tagged := releaseOf(image); tagged != nil {
+	if tagged := releaseOfImage(image); tagged != nil {
 		release = tagged
 	}
 	if _, tag, isEtcd := strings.Cut(image, "/etcd:"); isEtcd {
 		etcd, _, _ = strings.Cut(tag, "-")
 	}
-	if name == proxyProgram {
+	if name == kubeProxyProgram {
 		if c.spec.Restored != nil { // its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
 			return nil
 		}
-		return c.podProxy(release)
+		return c.containerizedKubeProxy(release)
 	}
-	return containerd.Program(c.programs(release, etcd)[name])
+	return containerd.Program(c.controlPlanePrograms(release, etcd)[name])
 }
 
 // containerizedKubeProxy returns the program of a kube-proxy pod. It stops and disables the machine's kube-proxy
 // service, which exists for clusters without the add-on.
-func (c *Cluster) podProxy(release *api.Release) containerd.Program {
+func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Program {
 	return func(p *hardware.Process, argv []string) {
 		h := c.byName[p.Machine().Name]
-		c.skew.started(instance{component: proxyProgram, process: p, release: release, argv: argv})
+		c.skew.onStart(componentInstance{component: kubeProxyProgram, process: p, release: release, argv: argv})
 		main := func() { kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.proxy, Release: release}) }
-		if !h.init.Enabled(proxyProgram) {
+		if !h.init.Enabled(kubeProxyProgram) {
 			main()
 			return
 		}
-		h.init.Disable(proxyProgram)
-		if h.init.Stop(proxyProgram, func() { p.Scope().After(0, "main", main) }) != nil { // Stop fails if someone has removed the unit file
+		h.init.Disable(kubeProxyProgram)
+		if h.init.Stop(kubeProxyProgram, func() { p.Scope().After(0, "main", main) }) != nil { // Stop fails if someone has removed the unit file
 			main()
 		}
 	}
 }
 
 // releaseOfImage returns the release of a Kubernetes component image, or nil for any other image.
-func releaseOf(image string) *api.Release {
+func releaseOfImage(image string) *api.Release {
 	name := image[strings.LastIndex(image, "/")+1:]
 	_, tag, _ := strings.Cut(name, ":")
-	if !isComponent(name) {
+	if !isComponentImage(name) {
 		return nil
 	}
 	r, err := api.ParseRelease(tag)
@@ -103,7 +103,7 @@ var (
 
 // executables returns a function that resolves a service's executable path on a machine, either to a versioned binary
 // on its disk or to a packaged program.
-func (c *Cluster) executables(h *host) systemd.Executables {
+func (c *Cluster) executables(h *host) systemd.ExecutableResolver {
 	return func(file string) (systemd.Program, error) {
 		content, err := h.machine.Disk().Read(file)
 		switch {
@@ -113,7 +113,7 @@ func (c *Cluster) executables(h *host) systemd.Executables {
 			return nil, errPermission
 		}
 		if brought, ok := content.(packages.Packaged); ok {
-			if program := c.packaged(h, brought.Name); program != nil {
+			if program := c.packagedProgram(h, brought.Name); program != nil {
 				return program, nil
 			}
 		}
@@ -121,7 +121,7 @@ func (c *Cluster) executables(h *host) systemd.Executables {
 		if !runs {
 			return nil, errFormat
 		}
-		program := c.programs(binary.Release, binary.Etcd)[binary.Name]
+		program := c.controlPlanePrograms(binary.Release, binary.Etcd)[binary.Name]
 		if h.runtime != nil && program == nil {
 			program = c.nodePrograms(h, binary.Release)[binary.Name]
 		}
@@ -133,7 +133,7 @@ func (c *Cluster) executables(h *host) systemd.Executables {
 }
 
 // packagedProgram returns the named program from a machine's packages, or nil if no package provides it.
-func (c *Cluster) packaged(h *host, name string) systemd.Program {
+func (c *Cluster) packagedProgram(h *host, name string) systemd.Program {
 	switch installed := packages.Release(h.machine, "kubelet"); {
 	case name == "haproxy":
 		return balancer.HAProxy
@@ -143,13 +143,13 @@ func (c *Cluster) packaged(h *host, name string) systemd.Program {
 		return balancer.K3s
 	case name == "keepalived":
 		return func(p *hardware.Process, _ []string) { keepalived.Main(p, scriptShell{c, h.machine}) }
-	case h.proxy == nil || h.runtime == nil && name != proxyProgram:
+	case h.proxy == nil || h.runtime == nil && name != kubeProxyProgram:
 		return nil
 	case name == "containerd":
 		return h.runtime.Main
 	case installed != nil: // kube-proxy follows the kubelet's release, as it does under kubeadm
 		return c.nodePrograms(h, installed)[name]
-	case name == proxyProgram:
+	case name == kubeProxyProgram:
 		return c.nodePrograms(h, c.release)[name]
 	}
 	return nil
@@ -159,7 +159,7 @@ func (c *Cluster) packaged(h *host, name string) systemd.Program {
 func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd.Program {
 	return map[string]systemd.Program{
 		"kubelet": func(p *hardware.Process, argv []string) {
-			c.skew.started(instance{component: "kubelet", process: p, release: release, argv: argv})
+			c.skew.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
 			o := kubelet.Options{Runtime: h.runtime, Release: release, Capacity: h.capacity()}
 			if was := c.restoredNode(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
@@ -170,7 +170,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 				h.init.DelayShutdown(p, kl.ShutdownGracePeriod(), kl.Shutdown)
 			}
 		},
-		proxyProgram: func(p *hardware.Process, argv []string) {
+		kubeProxyProgram: func(p *hardware.Process, argv []string) {
 			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.proxy, Release: release})
 		},
 	}

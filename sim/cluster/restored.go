@@ -28,16 +28,16 @@ func (c *Cluster) restore() error {
 	for _, h := range c.hosts {
 		if h.runtime != nil {
 			for _, v := range c.spec.Restored.HostPaths {
-				if err := kubelet.Provide(h.machine.Disk(), v); err != nil {
+				if err := kubelet.CreateHostPath(h.machine.Disk(), v); err != nil {
 					return fmt.Errorf("%s on %s: %w", v.Path, h.Name, err)
 				}
 			}
 		}
-		if !h.Member {
+		if !h.RunsEtcd {
 			continue
 		}
 		to, err := raft.PrepareRestore(h.machine.Disk(), raft.RestoreConfig{Name: h.Name, DataDir: phases.EtcdDataDir,
-			InitialCluster: strings.Join(peers(c.members()), ","), AdvertisePeerURLs: []string{phases.PeerURL(h.Name)},
+			InitialCluster: strings.Join(initialClusterPeers(c.etcdHosts()), ","), AdvertisePeerURLs: []string{phases.PeerURL(h.Name)},
 			SkipHashCheck: true})
 		if err == nil {
 			err = to.Run(backup)

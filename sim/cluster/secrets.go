@@ -21,28 +21,28 @@ import (
 
 // secretCreationDelays are the times after a container starts at which its stand-in creates missing Secrets. A
 // heuristic: early enough to happen before a simulated Job finishes.
-var secretsAfter = [...]time.Duration{time.Second, 5 * time.Second, 30 * time.Second}
+var secretCreationDelays = [...]time.Duration{time.Second, 5 * time.Second, 30 * time.Second}
 
 // madeForAnnotation is the Secret annotation that names the container on whose behalf ksim created the Secret.
-const madeBy = "ksim.dev/made-for"
+const madeForAnnotation = "ksim.dev/made-for"
 
 // startSecretStandIns creates, on behalf of a container whose program ksim does not run, the Secrets that pods in its
 // namespace are waiting for.
-func (c *Cluster) makeSecrets(container *containerd.Container) {
-	if container.Account == "" || container.Account == "default" {
+func (c *Cluster) startSecretStandIns(container *containerd.Container) {
+	if container.ServiceAccount == "" || container.ServiceAccount == "default" {
 		return
 	}
 	machine := c.Machine(container.Machine())
-	for _, m := range secretMakers {
+	for _, m := range secretOperators {
 		if strings.Contains(container.Image, m.image) {
-			machine.Start(container.Program(), func(p *hardware.Process) { c.operate(p, container, m) })
+			machine.Start(container.Program(), func(p *hardware.Process) { c.runSecretOperator(p, container, m) })
 		}
 	}
-	for _, after := range secretsAfter {
+	for _, after := range secretCreationDelays {
 		container.After(after, func() {
 			machine.Start(container.Program(), func(p *hardware.Process) {
 				p.Go("secrets", func(proc *sim.Proc) {
-					c.createMissing(proc, p, container)
+					c.createMissingSecrets(proc, p, container)
 					p.Exit(0, "done")
 				})
 			})
@@ -50,26 +50,26 @@ func (c *Cluster) makeSecrets(container *containerd.Container) {
 	}
 }
 
-func madeFor(container *containerd.Container) map[string]string {
-	return map[string]string{madeBy: "container " + container.Name + " of pod " + container.Pod +
+func standInAnnotations(container *containerd.Container) map[string]string {
+	return map[string]string{madeForAnnotation: "container " + container.Name + " of pod " + container.Pod +
 		", which ksim does not run"}
 }
 
 // createMissingSecrets creates the missing Secrets that pending pods in the container's namespace refer to. It acts as
 // the container's ServiceAccount, so it may be denied.
-func (c *Cluster) createMissing(proc *sim.Proc, p *hardware.Process, container *containerd.Container) {
+func (c *Cluster) createMissingSecrets(proc *sim.Proc, p *hardware.Process, container *containerd.Container) {
 	reader, writer := c.clientsOf(p, container)
 	pods, _, err := api.ListObjects[*corev1.Pod](proc, reader, container.Namespace, api.ListOptions{})
 	if err != nil {
 		return // best effort: a later attempt may succeed
 	}
-	for _, wanted := range secretsOf(pods) {
+	for _, wanted := range requiredSecrets(pods) {
 		_, err := api.GetObject[*corev1.Secret](proc, reader, container.Namespace, wanted.Name)
 		if !api.IsNotFound(err) {
 			continue
 		}
 		wanted.Namespace = container.Namespace
-		wanted.Annotations = madeFor(container)
+		wanted.Annotations = standInAnnotations(container)
 		if _, err := api.CreateObject(proc, writer, wanted); err != nil {
 			return // the ServiceAccount is not authorized to create Secrets
 		}
@@ -79,15 +79,15 @@ func (c *Cluster) createMissing(proc *sim.Proc, p *hardware.Process, container *
 // clientsOf returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
 // for writes.
 func (c *Cluster) clientsOf(p *hardware.Process, container *containerd.Container) (reader, writer api.Client) {
-	config := controlplane.ClientConfig{Server: c.server(c.byName[p.Machine().Name]), User: "kubernetes-admin",
+	config := controlplane.ClientConfig{Server: c.serverURL(c.byName[p.Machine().Name]), User: "kubernetes-admin",
 		UserAgent: container.Program()}
 	reader = c.Client(p, config)
-	config.As = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.Account}
+	config.As = &api.Impersonation{User: "system:serviceaccount:" + container.Namespace + ":" + container.ServiceAccount}
 	return reader, c.Client(p, config)
 }
 
 // requiredSecrets returns the non-optional Secrets that pending pods refer to, each with the keys that they use.
-func secretsOf(pods []*corev1.Pod) []*corev1.Secret {
+func requiredSecrets(pods []*corev1.Pod) []*corev1.Secret {
 	var all []*corev1.Secret
 	want := func(name string, optional *bool, keys ...string) {
 		if optional != nil && *optional || name == "" {

@@ -21,16 +21,16 @@ import (
 const apiServerProgram = "kube-apiserver"
 
 // skewChecker tracks the release of every running component and reports version skew violations.
-type skew struct {
-	cluster *Cluster
-	mixed   bool // some component's minor differs from the cluster's initial one; until then no check is needed
-	told    map[breach]bool
+type skewChecker struct {
+	cluster          *Cluster
+	hasMixedVersions bool // some component's minor differs from the cluster's initial one; until then no check is needed
+	reported         map[skewViolationKey]bool
 }
 
-type breach struct{ machine, component string }
+type skewViolationKey struct{ machine, component string }
 
 // componentInstance is a running Kubernetes component and its release.
-type instance struct {
+type componentInstance struct {
 	component string
 	process   *hardware.Process
 	release   *api.Release
@@ -40,22 +40,22 @@ type instance struct {
 
 // onStart records a newly started component and checks its skew. If it is an API server, all other components are
 // checked too.
-func (s *skew) started(now instance) {
-	h := s.cluster.byName[now.process.Machine().Name]
-	h.running = append(slices.DeleteFunc(h.running, func(i instance) bool { return !i.process.Alive() }), now)
+func (s *skewChecker) onStart(started componentInstance) {
+	h := s.cluster.byName[started.process.Machine().Name]
+	h.components = append(slices.DeleteFunc(h.components, func(i componentInstance) bool { return !i.process.Alive() }), started)
 	s.cluster.world.changes.Touch(truth.Machines)
-	s.mixed = s.mixed || now.release.Minor != s.cluster.release.Minor
-	if !s.mixed {
+	s.hasMixedVersions = s.hasMixedVersions || started.release.Minor != s.cluster.release.Minor
+	if !s.hasMixedVersions {
 		return
 	}
-	s.judge(&now)
-	if now.component != apiServerProgram {
+	s.check(&started)
+	if started.component != apiServerProgram {
 		return
 	}
 	for _, other := range s.cluster.hosts {
-		for i := range other.running {
-			if other.running[i].component != apiServerProgram {
-				s.judge(&other.running[i])
+		for i := range other.components {
+			if other.components[i].component != apiServerProgram {
+				s.check(&other.components[i])
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func (s *skew) started(now instance) {
 func (h *host) releases() map[string]string {
 	all := map[string]*api.Release{}
 	texts := map[string]string{}
-	for _, i := range h.running {
+	for _, i := range h.components {
 		was := all[i.component]
 		if !i.process.Alive() || was != nil && cmp.Or(was.Minor-i.release.Minor, was.Patch-i.release.Patch) <= 0 {
 			continue
@@ -78,24 +78,24 @@ func (h *host) releases() map[string]string {
 
 // checkClient checks the version skew of a kubectl, identified by its user agent. The policy has no rule for other
 // clients.
-func (s *skew) client(p *hardware.Process, server, userAgent string) {
+func (s *skewChecker) checkClient(p *hardware.Process, server, userAgent string) {
 	version, isKubectl := strings.CutPrefix(userAgent, "kubectl/")
 	release, err := api.ParseRelease(version)
-	if !isKubectl || err != nil || !s.mixed && release.Minor == s.cluster.release.Minor {
+	if !isKubectl || err != nil || !s.hasMixedVersions && release.Minor == s.cluster.release.Minor {
 		return
 	}
-	s.judge(&instance{component: "kubectl", process: p, release: release, server: server})
+	s.check(&componentInstance{component: "kubectl", process: p, release: release, server: server})
 }
 
 // check compares a component's release with that of each API server it can reach, and reports the first violation.
-func (s *skew) judge(i *instance) {
-	at := breach{i.process.Machine().Name, i.component}
-	if !i.process.Alive() || s.told[at] {
+func (s *skewChecker) check(i *componentInstance) {
+	at := skewViolationKey{i.process.Machine().Name, i.component}
+	if !i.process.Alive() || s.reported[at] {
 		return
 	}
-	only := s.only(i)
-	for _, h := range s.cluster.core {
-		for _, server := range h.running {
+	only := s.pinnedServer(i)
+	for _, h := range s.cluster.coreHosts {
+		for _, server := range h.components {
 			if server.component != apiServerProgram || !server.process.Alive() || only != nil && only != h {
 				continue
 			}
@@ -103,7 +103,7 @@ func (s *skew) judge(i *instance) {
 			if !broken {
 				continue
 			}
-			s.told[at] = true
+			s.reported[at] = true
 			i.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "VersionSkew", Object: "machine/" + at.machine,
 				Component: i.component, Message: fmt.Sprintf("%s %s does not go with %s %s on %s: %s "+
 					"(kubernetes.io/releases/version-skew-policy, which nothing enforces)", i.component, i.release.Version(),
@@ -115,7 +115,7 @@ func (s *skew) judge(i *instance) {
 
 // pinnedServer returns the control plane host whose API server a component uses exclusively, because its kubeconfig
 // names that machine rather than the load balancer. It returns nil if the component can reach any API server.
-func (s *skew) only(i *instance) *host {
+func (s *skewChecker) pinnedServer(i *componentInstance) *host {
 	server := i.server
 	for _, arg := range i.argv {
 		if path, ok := strings.CutPrefix(arg, "--kubeconfig="); ok {
@@ -125,7 +125,7 @@ func (s *skew) only(i *instance) *host {
 	}
 	_, address, _ := strings.Cut(server, "://")
 	name, _, _ := strings.Cut(address, ":")
-	for _, h := range s.cluster.core {
+	for _, h := range s.cluster.coreHosts {
 		if h.Role == spec.RoleControlPlane && (h.Name == name || h.machine.IP() == name) {
 			return h
 		}
@@ -138,7 +138,7 @@ func (s *skew) only(i *instance) *host {
 func skewRule(component string, own, server *api.Release) (rule string, broken bool) {
 	older := server.Minor - own.Minor
 	switch component {
-	case "kubelet", proxyProgram:
+	case "kubelet", kubeProxyProgram:
 		return fmt.Sprintf("it may be up to %d minor releases older and never newer", server.KubeletSkew),
 			older < 0 || older > server.KubeletSkew
 	case apiServerProgram:

@@ -16,14 +16,14 @@ import (
 // processes after 0, 10, 20 and 40s), everything shared two cores (so startup times and sub-second figures are upper
 // bounds), and the probes used HTTP/1.1, without HTTP/2 pings.
 
-var controlPlane = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+var controlPlaneComponents = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-func stackedKubeadm() *spec.Cluster { return specOf(spec.Stacked, spec.Kubeadm, 4) }
+func stackedKubeadm() *spec.ClusterSpec { return specOf(spec.Stacked, spec.Kubeadm, 4) }
 
 // prepareVictim deploys pods, picks a machine that is or is not the etcd leader, gives it both leader election locks
 // and starts the probes. It returns the machine.
-func (r *rig) prepare(leads bool) (machine string) {
-	create(r.t, r.Cluster, deployment("web", 8))
+func (r *testRig) prepareVictim(leads bool) (machine string) {
+	mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 	for _, m := range r.world.Etcd().Members {
 		if (m.Role == "leader") == leads {
 			machine = m.Name
@@ -33,12 +33,12 @@ func (r *rig) prepare(leads bool) (machine string) {
 		r.giveLocks(machine)
 	}
 	r.startProbes()
-	r.fault()
+	r.markFaultTime()
 	return machine
 }
 
 // etcdFollower returns a machine, other than those named, whose etcd member is not the leader.
-func (r *rig) follows(except ...string) string {
+func (r *testRig) etcdFollower(except ...string) string {
 	for _, m := range r.world.Etcd().Members {
 		if m.Role != "leader" && !strings.Contains(strings.Join(except, " "), m.Name) {
 			return m.Name
@@ -49,27 +49,27 @@ func (r *rig) follows(except ...string) string {
 }
 
 // restartKubelet starts the kubelet of a machine whose control plane was killed, and returns the current time.
-func (r *rig) back(machine string) float64 {
-	r.note("mark", "return of %s", machine)
+func (r *testRig) restartKubelet(machine string) float64 {
+	r.record("mark", "return of %s", machine)
 	require.NoError(r.t, r.Systemd(machine).Start("kubelet"))
 	return r.now()
 }
 
 // countFailures counts the failed requests of all probes of a kind in an interval.
-func (r *rig) failures(kind string, from, to float64) (n float64) {
+func (r *testRig) countFailures(kind string, from, to float64) (n float64) {
 	for _, p := range r.probes {
 		if strings.TrimRight(p.name, "123") == kind {
-			n += float64(len(p.failed(from, to)))
+			n += float64(len(p.failedBetween(from, to)))
 		}
 	}
 	return n
 }
 
 // longestGap returns the longest time without a success among all probes of a kind.
-func (r *rig) longest(kind string, from, to float64) (longest float64) {
+func (r *testRig) longestGap(kind string, from, to float64) (longest float64) {
 	for _, p := range r.probes {
 		if strings.TrimRight(p.name, "123") == kind {
-			gap, _ := p.gap(from, to)
+			gap, _ := p.longestGap(from, to)
 			longest = max(longest, gap)
 		}
 	}
@@ -77,23 +77,23 @@ func (r *rig) longest(kind string, from, to float64) (longest float64) {
 }
 
 // recordTakeovers records when other instances acquire the controller manager and scheduler locks.
-func (f *figures) takenOver(r *rig, from float64) {
-	f.at(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
-	f.at(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
+func (f *measurements) recordTakeovers(r *testRig, from float64) {
+	f.setDelay(r, "KCM lock taken over", "lock kube-controller-manager", "cp-", from)
+	f.setDelay(r, "scheduler lock taken over", "lock kube-scheduler", "cp-", from)
 }
 
 // recordRecovery records how long a restarted API server takes to become ready and to be marked UP by HAProxy.
-func (f *figures) returned(r *rig, machine string, after float64) {
-	start, ok := r.first("kube-apiserver "+machine, "start", after)
+func (f *measurements) recordRecovery(r *testRig, machine string, after float64) {
+	start, ok := r.firstSeen("kube-apiserver "+machine, "start", after)
 	require.True(f.t, ok)
-	f.at(r, "API server start to ready", "readyz "+machine, "true", start)
-	f.at(r, "API server start to UP", "haproxy "+machine, "Up", start)
+	f.setDelay(r, "API server start to ready", "readyz "+machine, "true", start)
+	f.setDelay(r, "API server start to UP", "haproxy "+machine, "Up", start)
 }
 
 // countUnknownWorkers counts the workers whose Ready condition became Unknown.
-func (r *rig) workersLost() (n float64) {
+func (r *testRig) countUnknownWorkers() (n float64) {
 	for _, worker := range r.spec.Workers {
-		if _, ok := r.first("node "+worker.Name, "Unknown", 0); ok {
+		if _, ok := r.firstSeen("node "+worker.Name, "Unknown", 0); ok {
 			n++
 		}
 	}
@@ -101,7 +101,7 @@ func (r *rig) workersLost() (n float64) {
 }
 
 // leaseGap returns the longest gap between two renewals of any worker's Lease.
-func (r *rig) leaseGap() (longest float64) {
+func (r *testRig) leaseGap() (longest float64) {
 	for name, gap := range r.gaps {
 		if strings.HasPrefix(name, "worker") {
 			longest = max(longest, gap)
@@ -111,37 +111,37 @@ func (r *rig) leaseGap() (longest float64) {
 }
 
 func TestTimelineMachineKilledWithAllRoles(t *testing.T) {
-	timeline(t, "01d2", stackedKubeadm, func(r *rig, f *figures) {
-		lost := r.prepare(true)
-		r.killAll(lost, controlPlane...)
+	runTimeline(t, "01d2", stackedKubeadm, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(true)
+		r.killAll(lost, controlPlaneComponents...)
 		r.wait(50 * time.Second)
-		f.at(r, "etcd elects", "etcd", "cp-", 0)
-		f.set("W gap", r.longest("W", 0, 50))
-		f.set("R gap", r.longest("R", 0, 50))
-		f.set("WK gap", r.longest("WK", 0, 50))
-		f.set("W failed", r.failures("W", -1, 50))
-		f.set("C failed", r.failures("C", -1, 50))
-		f.set("DOWN", f.down(r, lost))
-		f.watches(r)
-		f.takenOver(r, 0)
-		f.at(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		f.setDelay(r, "etcd elects", "etcd", "cp-", 0)
+		f.set("W gap", r.longestGap("W", 0, 50))
+		f.set("R gap", r.longestGap("R", 0, 50))
+		f.set("WK gap", r.longestGap("WK", 0, 50))
+		f.set("W failed", r.countFailures("W", -1, 50))
+		f.set("C failed", r.countFailures("C", -1, 50))
+		f.set("DOWN", f.markedDownAt(r, lost))
+		f.recordWatches(r)
+		f.recordTakeovers(r, 0)
+		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
 		leader := r.world.Etcd().Leader
 		kcm := r.world.Holder("kube-controller-manager")
 		scheduler := r.world.Holder("kube-scheduler")
-		back := r.back(lost)
+		back := r.restartKubelet(lost)
 		r.wait(40 * time.Second)
-		f.returned(r, lost, back)
-		start, _ := r.first("kube-apiserver "+lost, "start", back)
-		f.set("its KCM runs", r.last("kube-controller-manager "+lost, "start")-start)
+		f.recordRecovery(r, lost, back)
+		start, _ := r.firstSeen("kube-apiserver "+lost, "start", back)
+		f.set("its KCM runs", r.lastSeen("kube-controller-manager "+lost, "start")-start)
 		require.Equal(r.t, []string{leader, kcm, scheduler}, []string{r.world.Etcd().Leader,
 			r.world.Holder("kube-controller-manager"), r.world.Holder("kube-scheduler")}, "nothing moves back")
-		f.set("workers falsely Unknown", r.workersLost())
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 	})
 }
 
 // markedDownAt returns when HAProxy marked a server DOWN.
-func (f *figures) down(r *rig, machine string) float64 {
-	at, ok := r.first("haproxy "+machine, "Down", 0)
+func (f *measurements) markedDownAt(r *testRig, machine string) float64 {
+	at, ok := r.firstSeen("haproxy "+machine, "Down", 0)
 	if !ok {
 		f.t.Errorf("%s never DOWN", machine)
 	}
@@ -149,17 +149,17 @@ func (f *figures) down(r *rig, machine string) float64 {
 }
 
 // recordWatches records when the watches on the lost server break, and how long they take to reconnect.
-func (f *figures) watches(r *rig) {
+func (f *measurements) recordWatches(r *testRig) {
 	broken := map[string]float64{}
 	ends, back := 0.0, 0.0
-	for _, m := range r.marks {
+	for _, m := range r.observations {
 		switch {
-		case m.at < 0 || !strings.HasPrefix(m.who, "watch "):
-		case strings.HasPrefix(m.what, "break"):
-			broken[m.who] = m.at
+		case m.at < 0 || !strings.HasPrefix(m.subject, "watch "):
+		case strings.HasPrefix(m.state, "break"):
+			broken[m.subject] = m.at
 			ends = max(ends, m.at)
-		case m.what == "up":
-			back = max(back, m.at-broken[m.who])
+		case m.state == "up":
+			back = max(back, m.at-broken[m.subject])
 		}
 	}
 	f.set("watches of it end", ends)
@@ -168,166 +168,166 @@ func (f *figures) watches(r *rig) {
 
 // The recording dropped the machine's packets for 90s. In the simulation, the machine loses power and reboots.
 func TestTimelinePowerCutOfMachineWithAllRoles(t *testing.T) {
-	timeline(t, "11d", stackedKubeadm, func(r *rig, f *figures) {
-		lost := r.prepare(true)
+	runTimeline(t, "11d", stackedKubeadm, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(true)
 		require.NoError(t, r.faults.Crash(lost))
 		r.wait(60 * time.Second)
-		f.at(r, "etcd elects", "etcd", "cp-", 0)
-		f.set("W gap", r.longest("W", 0, 60))
-		f.set("R failed", r.failures("R", -1, 60))
-		f.set("C failed", r.failures("C", -1, 60))
-		f.set("C slow", float64(r.named("C").slow(0.9)))
-		f.set("C slowest", r.named("C").slowest())
-		f.set("RK gap", r.longest("RK", 0, 60))
-		f.set("DOWN", f.down(r, lost))
-		f.takenOver(r, 0)
-		f.at(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		f.setDelay(r, "etcd elects", "etcd", "cp-", 0)
+		f.set("W gap", r.longestGap("W", 0, 60))
+		f.set("R failed", r.countFailures("R", -1, 60))
+		f.set("C failed", r.countFailures("C", -1, 60))
+		f.set("C slow", float64(r.probeNamed("C").countSlowerThan(0.9)))
+		f.set("C slowest", r.probeNamed("C").maxLatency())
+		f.set("RK gap", r.longestGap("RK", 0, 60))
+		f.set("DOWN", f.markedDownAt(r, lost))
+		f.recordTakeovers(r, 0)
+		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
 		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.workersLost())
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(60 * time.Second)
-		f.returned(r, lost, 60)
+		f.recordRecovery(r, lost, 60)
 	})
 }
 
 // The restarted API servers run as long as the recorded ones but start at different times, because the recording's
 // supervisor waited 0, 10 and 20s.
-func TestTimelineOwnEtcdOfStackedAPIServerDead(t *testing.T) {
-	timeline(t, "02a", stackedKubeadm, func(r *rig, f *figures) {
-		lost := r.prepare(false)
-		r.hold("etcd", lost, 150*time.Second)
+func TestTimelineStackedAPIServerLosesLocalEtcd(t *testing.T) {
+	runTimeline(t, "02a", stackedKubeadm, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(false)
+		r.holdDown("etcd", lost, 150*time.Second)
 		r.wait(150 * time.Second)
-		f.set("DOWN", f.down(r, lost))
-		f.set("C failed", r.failures("C", -1, 150))
-		f.set("W and R failed", r.failures("W", -1, 150)+r.failures("R", -1, 150))
+		f.set("DOWN", f.markedDownAt(r, lost))
+		f.set("C failed", r.countFailures("C", -1, 150))
+		f.set("W and R failed", r.countFailures("W", -1, 150)+r.countFailures("R", -1, 150))
 		f.set("last failed request", r.lastFailure("W", "R"))
-		f.set("RK gap", r.longest("RK", 0, 100))
-		f.at(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
-		f.at(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
-		f.takenOver(r, 0)
-		f.at(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		killed := f.at(r, "API server killed", "kube-apiserver "+lost, "exit 137", 0)
-		f.watches(r)
+		f.set("RK gap", r.longestGap("RK", 0, 100))
+		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
+		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
+		f.recordTakeovers(r, 0)
+		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		killed := f.setDelay(r, "API server killed", "kube-apiserver "+lost, "exit 137", 0)
+		f.recordWatches(r)
 		require.InDelta(t, killed, f.got["watches of it end"], 0.1)
-		start, _ := r.first("kube-apiserver "+lost, "start", killed)
-		f.at(r, "its successor exits after", "kube-apiserver "+lost, "exit 1 ", start)
+		start, _ := r.firstSeen("kube-apiserver "+lost, "start", killed)
+		f.setDelay(r, "its successor exits after", "kube-apiserver "+lost, "exit 1 ", start)
 		r.stopProbes()
-		ready := func() bool { return r.last("readyz "+lost, "true") > killed }
-		require.True(t, r.until(r.t0.Add(12*time.Minute), ready))
-		start = max(r.last("kube-apiserver "+lost, "start"), r.last("etcd "+lost, "start"))
-		f.set("both started to ready", r.last("readyz "+lost, "true")-start)
-		f.set("workers falsely Unknown", r.workersLost())
+		ready := func() bool { return r.lastSeen("readyz "+lost, "true") > killed }
+		require.True(t, r.runUntil(r.t0.Add(12*time.Minute), ready))
+		start = max(r.lastSeen("kube-apiserver "+lost, "start"), r.lastSeen("etcd "+lost, "start"))
+		f.set("both started to ready", r.lastSeen("readyz "+lost, "true")-start)
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 	})
 }
 
 func TestTimelineAPIServerOfLockHolderKilled(t *testing.T) {
-	timeline(t, "03", stackedKubeadm, func(r *rig, f *figures) {
-		lost := r.prepare(false)
+	runTimeline(t, "03", stackedKubeadm, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(false)
 		r.killAll(lost, "kube-apiserver")
 		r.wait(60 * time.Second)
-		f.set("W, R and C failed", r.failures("W", -1, 60)+r.failures("R", -1, 60)+r.failures("C", -1, 60))
-		f.set("WK and RK failed", r.failures("WK", -1, 60)+r.failures("RK", -1, 60))
-		f.set("W gap", r.longest("W", 0, 60))
-		f.set("DOWN", f.down(r, lost))
-		f.watches(r)
-		f.at(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
-		f.at(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
-		f.takenOver(r, 0)
-		f.at(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
-		back := r.back(lost)
+		f.set("W, R and C failed", r.countFailures("W", -1, 60)+r.countFailures("R", -1, 60)+r.countFailures("C", -1, 60))
+		f.set("WK and RK failed", r.countFailures("WK", -1, 60)+r.countFailures("RK", -1, 60))
+		f.set("W gap", r.longestGap("W", 0, 60))
+		f.set("DOWN", f.markedDownAt(r, lost))
+		f.recordWatches(r)
+		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 1", 0)
+		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 1", 0)
+		f.recordTakeovers(r, 0)
+		f.setDelay(r, "kubernetes endpoints lose it", "kubernetes-endpoints", "2", 0)
+		back := r.restartKubelet(lost)
 		r.wait(40 * time.Second)
-		f.returned(r, lost, back)
-		f.set("workers falsely Unknown", r.workersLost())
+		f.recordRecovery(r, lost, back)
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 	})
 }
 
 func TestTimelineExternalEtcdFollowerKilled(t *testing.T) {
-	external := func() *spec.Cluster { return specOf(spec.External, spec.Kubeadm, 4) }
-	timeline(t, "04b", external, func(r *rig, f *figures) {
-		lost := r.prepare(false)
+	external := func() *spec.ClusterSpec { return specOf(spec.External, spec.Kubeadm, 4) }
+	runTimeline(t, "04b", external, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(false)
 		require.NoError(t, r.faults.Kill("etcd", lost))
 		r.wait(40 * time.Second)
-		f.set("requests failed", r.failures("W", -1, 40)+r.failures("R", -1, 40)+r.failures("C", -1, 40)+
-			r.failures("WK", -1, 40)+r.failures("RK", -1, 40))
-		f.set("longest gap", max(r.longest("W", 0, 40), r.longest("R", 0, 40), r.longest("WK", 0, 40)))
+		f.set("requests failed", r.countFailures("W", -1, 40)+r.countFailures("R", -1, 40)+r.countFailures("C", -1, 40)+
+			r.countFailures("WK", -1, 40)+r.countFailures("RK", -1, 40))
+		f.set("longest gap", max(r.longestGap("W", 0, 40), r.longestGap("R", 0, 40), r.longestGap("WK", 0, 40)))
 	})
 }
 
 func TestTimelineQuorumLost(t *testing.T) {
-	timeline(t, "05", stackedKubeadm, func(r *rig, f *figures) {
-		create(r.t, r.Cluster, deployment("web", 8))
-		first := r.follows()
-		second := r.follows(first)
+	runTimeline(t, "05", stackedKubeadm, func(r *testRig, f *measurements) {
+		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
+		first := r.etcdFollower()
+		second := r.etcdFollower(first)
 		stays := r.world.Etcd().Leader
 		r.giveLocks(first)
 		r.startProbes()
-		r.fault()
-		r.killAll(first, controlPlane...)
-		r.killAll(second, controlPlane...)
+		r.markFaultTime()
+		r.killAll(first, controlPlaneComponents...)
+		r.killAll(second, controlPlaneComponents...)
 		r.wait(180 * time.Second)
-		f.set("DOWN of the survivor", f.down(r, stays))
-		last, _ := r.first("watch WI1", "break", 10)
+		f.set("DOWN of the survivor", f.markedDownAt(r, stays))
+		last, _ := r.firstSeen("watch WI1", "break", 10)
 		f.set("watches end", last)
-		_, gone := r.first("kube-controller-manager "+stays, "exit", 0)
+		_, gone := r.firstSeen("kube-controller-manager "+stays, "exit", 0)
 		require.False(t, gone, "a manager without the lock stays")
-		killed := f.at(r, "API server killed", "kube-apiserver "+stays, "exit 137", 0)
-		start, _ := r.first("kube-apiserver "+stays, "start", killed)
-		f.at(r, "its successor exits after", "kube-apiserver "+stays, "exit 255", start)
-		f.set("written meanwhile", float64(r.successes("W", 1, 180)+r.successes("R", 1, 180)))
-		back := r.back(first)
+		killed := f.setDelay(r, "API server killed", "kube-apiserver "+stays, "exit 137", 0)
+		start, _ := r.firstSeen("kube-apiserver "+stays, "start", killed)
+		f.setDelay(r, "its successor exits after", "kube-apiserver "+stays, "exit 255", start)
+		f.set("written meanwhile", float64(r.countSuccesses("W", 1, 180)+r.countSuccesses("R", 1, 180)))
+		back := r.restartKubelet(first)
 		r.wait(60 * time.Second)
-		f.at(r, "quorum after return", "etcd", "cp-", back)
-		f.set("UP after return", min(r.after("haproxy "+first, "Up", back), r.after("haproxy "+stays, "Up", back)))
-		_, began := r.named("W").gap(0, 180)
-		length, _ := r.named("W").gap(0, 180)
+		f.setDelay(r, "quorum after return", "etcd", "cp-", back)
+		f.set("UP after return", min(r.delayUntil("haproxy "+first, "Up", back), r.delayUntil("haproxy "+stays, "Up", back)))
+		_, began := r.probeNamed("W").longestGap(0, 180)
+		length, _ := r.probeNamed("W").longestGap(0, 180)
 		f.set("first write after return", began+length-back)
-		f.takenOver(r, back)
+		f.recordTakeovers(r, back)
 		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.workersLost())
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 	})
 }
 
 func TestTimelineMachineStoppedBySIGTERM(t *testing.T) {
-	timeline(t, "06b", stackedKubeadm, func(r *rig, f *figures) {
-		lost := r.prepare(true)
+	runTimeline(t, "06b", stackedKubeadm, func(r *testRig, f *measurements) {
+		lost := r.prepareVictim(true)
 		r.killAll(lost)
-		for _, component := range controlPlane {
-			p, err := r.faults.process(component, lost)
+		for _, component := range controlPlaneComponents {
+			p, err := r.faults.findProcess(component, lost)
 			require.NoError(t, err)
 			p.Signal(hardware.SIGTERM)
 		}
 		r.wait(30 * time.Second)
 		require.NoError(t, r.faults.Kill("kube-apiserver", lost), "it cannot finish: its etcd has gone first")
 		r.wait(30 * time.Second)
-		f.at(r, "lead handed over", "etcd", "cp-", 0)
-		f.at(r, "KCM exits", "kube-controller-manager "+lost, "exit 2", 0)
-		f.at(r, "scheduler exits", "kube-scheduler "+lost, "exit 0", 0)
-		f.set("DOWN", f.down(r, lost))
-		f.takenOver(r, 0)
-		f.set("W and R failed", r.failures("W", -1, 30)+r.failures("R", -1, 30))
-		f.set("C failed", r.failures("C", -1, 30))
-		f.set("WK gap", r.longest("WK", 0, 30))
-		f.watches(r)
+		f.setDelay(r, "lead handed over", "etcd", "cp-", 0)
+		f.setDelay(r, "KCM exits", "kube-controller-manager "+lost, "exit 2", 0)
+		f.setDelay(r, "scheduler exits", "kube-scheduler "+lost, "exit 0", 0)
+		f.set("DOWN", f.markedDownAt(r, lost))
+		f.recordTakeovers(r, 0)
+		f.set("W and R failed", r.countFailures("W", -1, 30)+r.countFailures("R", -1, 30))
+		f.set("C failed", r.countFailures("C", -1, 30))
+		f.set("WK gap", r.longestGap("WK", 0, 30))
+		f.recordWatches(r)
 		f.set("lease gap", r.leaseGap())
-		f.set("workers falsely Unknown", r.workersLost())
-		back := r.back(lost)
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
+		back := r.restartKubelet(lost)
 		r.wait(20 * time.Second)
-		f.returned(r, lost, back)
+		f.recordRecovery(r, lost, back)
 	})
 }
 
 // As in the recording, the workers are the only nodes and share one zone, so no pods are evicted when all of them
 // become unreachable. Pods would be evicted if the control plane machines were Ready nodes.
 func TestTimelineBalancerGone(t *testing.T) {
-	oneZone := func() *spec.Cluster {
+	oneZone := func() *spec.ClusterSpec {
 		s := specOf(spec.Stacked, spec.Systemd, 4)
 		s.Zones = nil
 		return s
 	}
-	timeline(t, "08a", oneZone, func(r *rig, f *figures) {
-		create(r.t, r.Cluster, deployment("web", 8))
+	runTimeline(t, "08a", oneZone, func(r *testRig, f *measurements) {
+		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
 		r.startProbes()
-		r.fault()
+		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("haproxy", spec.BalancerName))
 		require.NoError(t, r.Systemd(spec.BalancerName).Stop("haproxy", func() {}))
 		r.wait(60 * time.Second)
@@ -335,8 +335,8 @@ func TestTimelineBalancerGone(t *testing.T) {
 		r.wait(80 * time.Second)
 		for _, worker := range r.spec.Workers {
 			who := "node " + worker.Name
-			f.at(r, "Unknown", who, "Unknown", 0)
-			f.at(r, "Ready after return", who, "True", 60)
+			f.setDelay(r, "Unknown", who, "Unknown", 0)
+			f.setDelay(r, "Ready after return", who, "True", 60)
 			require.NotContains(t, r.stateAt(who, 60), "NoExecute")
 			f.set("lease after return", r.leaseAfter(worker.Name, 60))
 		}
@@ -345,17 +345,17 @@ func TestTimelineBalancerGone(t *testing.T) {
 }
 
 func TestTimelineWorkerLost(t *testing.T) {
-	timeline(t, "09b", stackedKubeadm, func(r *rig, f *figures) {
-		create(r.t, r.Cluster, deployment("web", 8))
-		r.fault()
+	runTimeline(t, "09b", stackedKubeadm, func(r *testRig, f *measurements) {
+		mustCreate(r.t, r.Cluster, newDeployment("web", 8))
+		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("kubelet", "worker-4"))
 		require.NoError(t, r.Systemd("worker-4").Stop("kubelet", func() {}))
 		r.wait(75 * time.Second)
-		unknown := f.at(r, "Unknown", "node worker-4", "Unknown", 0)
-		f.at(r, "NoExecute after Unknown", "node worker-4", "Unknown unreachable:NoExecute", unknown)
-		r.back("worker-4")
+		unknown := f.setDelay(r, "Unknown", "node worker-4", "Unknown", 0)
+		f.setDelay(r, "NoExecute after Unknown", "node worker-4", "Unknown unreachable:NoExecute", unknown)
+		r.restartKubelet("worker-4")
 		r.wait(15 * time.Second)
-		f.at(r, "Ready after start", "node worker-4", "True", 75)
-		f.set("taints off after start", r.exactly("node worker-4", "True", 75))
+		f.setDelay(r, "Ready after start", "node worker-4", "True", 75)
+		f.set("taints off after start", r.delayUntilExact("node worker-4", "True", 75))
 	})
 }

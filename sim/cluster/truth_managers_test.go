@@ -23,7 +23,7 @@ import (
 // the recording), a scheduler, and an API server that starts without etcd quorum.
 
 // twoManagersSpec returns the smallest cluster in which leadership can fail over.
-func twoManagers() *spec.Cluster {
+func twoManagersSpec() *spec.ClusterSpec {
 	s := specOf(spec.External, spec.Systemd, 0)
 	s.ControlPlanes = 2
 	s.Etcd = 1
@@ -33,14 +33,14 @@ func twoManagers() *spec.Cluster {
 
 // failoverSamples holds leader election failover times, measured for each component from the holder's exit, and for the
 // controller manager also from the last renewal.
-type handOvers struct {
-	of       map[string]samples.Sample
-	renewals samples.Sample
+type failoverSamples struct {
+	sinceExit    map[string]samples.Sample
+	sinceRenewal samples.Sample
 }
 
 // measureFailover stops the holders of both locks at random times and measures how long other instances take to acquire
 // them.
-func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
+func (r *testRig) measureFailover(sig hardware.Signal, random *sim.Stream, to *failoverSamples) {
 	r.wait(random.Between(8*time.Second, 12*time.Second))
 	type end struct {
 		component, holder string
@@ -49,10 +49,10 @@ func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 	var ends []end
 	for _, component := range electedComponents {
 		holder := r.world.Holder(component)
-		p, err := r.faults.process(component, holder)
+		p, err := r.faults.findProcess(component, holder)
 		require.NoError(r.t, err)
 		if component == electedComponents[0] {
-			to.renewals = append(to.renewals, -r.since(r.lockRenewed))
+			to.sinceRenewal = append(to.sinceRenewal, -r.sinceFault(r.lockRenewed))
 		}
 		ends = append(ends, end{component, holder, r.kernel.Now()})
 		if sig == hardware.SIGKILL {
@@ -62,11 +62,11 @@ func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 		r.wait(random.Between(0, 2*time.Second))
 	}
 	for _, e := range ends {
-		taken := func() float64 { return r.lastBy("lock "+e.component, e.holder, r.since(e.at)) }
-		require.True(r.t, r.until(r.kernel.Now().Add(time.Minute), func() bool { return taken() > 0 }))
-		to.of[e.component] = append(to.of[e.component], taken()-r.since(e.at))
+		taken := func() float64 { return r.takenOverAt("lock "+e.component, e.holder, r.sinceFault(e.at)) }
+		require.True(r.t, r.runUntil(r.kernel.Now().Add(time.Minute), func() bool { return taken() > 0 }))
+		to.sinceExit[e.component] = append(to.sinceExit[e.component], taken()-r.sinceFault(e.at))
 		if e.component == electedComponents[0] {
-			to.renewals[len(to.renewals)-1] += taken()
+			to.sinceRenewal[len(to.sinceRenewal)-1] += taken()
 		}
 	}
 	for _, e := range ends {
@@ -76,12 +76,12 @@ func (r *rig) handOver(sig hardware.Signal, random *sim.Stream, to *handOvers) {
 
 // takenOverAt returns when a machine other than the given one was last seen to acquire a lock after the given time, or
 // 0 if none did.
-func (r *rig) lastBy(lock, machine string, after float64) float64 {
-	for _, m := range slices.Backward(r.marks) {
+func (r *testRig) takenOverAt(lock, machine string, after float64) float64 {
+	for _, m := range slices.Backward(r.observations) {
 		if m.at < after {
 			break
 		}
-		if m.who == lock && m.what != "" && !strings.HasPrefix(m.what, machine+"_") {
+		if m.subject == lock && m.state != "" && !strings.HasPrefix(m.state, machine+"_") {
 			return m.at
 		}
 	}
@@ -90,43 +90,43 @@ func (r *rig) lastBy(lock, machine string, after float64) float64 {
 
 // recordedFailovers holds kube-controller-manager's failover times in recording 06, in seconds from SIGKILL, from
 // SIGTERM, and from the last renewal for both. Scheduler failovers were recorded only as part of other timelines.
-var recorded = map[string]samples.Sample{
+var recordedFailovers = map[string]samples.Sample{
 	"SIGKILL": {17.085, 17.740, 20.348, 14.447, 18.796, 19.184, 18.186},
 	"SIGTERM": {18.059, 14.620, 18.992, 13.872, 19.841},
 	"renewal": {18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989, 18.470, 16.309, 19.954, 15.826, 20.064},
 }
 
-func TestTimelineManagerHandOver(t *testing.T) {
+func TestTimelineManagerFailover(t *testing.T) {
 	thorough.Skip(t)
-	timeline(t, "06", twoManagers, func(r *rig, f *figures) {
-		r.fault()
+	runTimeline(t, "06", twoManagersSpec, func(r *testRig, f *measurements) {
+		r.markFaultTime()
 		random := r.kernel.Rand("when the managers are ended")
 		for sig, name := range []string{hardware.SIGTERM: "SIGTERM", hardware.SIGKILL: "SIGKILL"} {
-			got := handOvers{of: map[string]samples.Sample{}}
+			got := failoverSamples{sinceExit: map[string]samples.Sample{}}
 			for range 200 {
-				r.handOver(hardware.Signal(sig), random, &got)
+				r.measureFailover(hardware.Signal(sig), random, &got)
 			}
-			manager, scheduler := got.of[electedComponents[0]], got.of[electedComponents[1]]
+			manager, scheduler := got.sinceExit[electedComponents[0]], got.sinceExit[electedComponents[1]]
 			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: each quantile is stored under its own name
 				f.set(name+", "+part, manager.Quantile(q))
-				f.set(name+", last renewal, "+part, got.renewals.Quantile(q))
+				f.set(name+", last renewal, "+part, got.sinceRenewal.Quantile(q))
 				f.set(name+", scheduler, "+part, scheduler.Quantile(q))
 			}
-			f.set(name+", p", samples.Same(manager, recorded[name]))
-			f.set(name+", last renewal, p", samples.Same(got.renewals, recorded["renewal"]))
+			f.set(name+", p", samples.TwoSampleKS(manager, recordedFailovers[name]))
+			f.set(name+", last renewal, p", samples.TwoSampleKS(got.sinceRenewal, recordedFailovers["renewal"]))
 		}
 	})
 }
 
 func TestTimelineSchedulerDown(t *testing.T) {
-	timeline(t, "18", sixNodes, func(r *rig, f *figures) {
-		create(t, r.Cluster, deployment("web", 6))
+	runTimeline(t, "18", sixNodesSpec, func(r *testRig, f *measurements) {
+		mustCreate(t, r.Cluster, newDeployment("web", 6))
 		r.wait(30 * time.Second)
-		r.fault()
+		r.markFaultTime()
 		require.NoError(t, r.faults.Kill("kube-scheduler", "cp-1"))
 		require.NoError(t, r.Systemd("cp-1").Stop("kube-scheduler", func() {}))
 		r.wait(2500 * time.Millisecond)
-		typed(t, r.Cluster, func(p *sim.Proc, client api.Client) {
+		runAsAdmin(t, r.Cluster, func(p *sim.Proc, client api.Client) {
 			d, err := api.GetObject[*appsv1.Deployment](p, client, "default", "web")
 			require.NoError(t, err)
 			d = d.DeepCopy()
@@ -137,7 +137,7 @@ func TestTimelineSchedulerDown(t *testing.T) {
 		})
 		r.wait(40 * time.Second)
 		pending := 0
-		for _, pod := range pods(r.Cluster) {
+		for _, pod := range defaultNamespacePods(r.Cluster) {
 			if pod.Spec.NodeName == "" {
 				pending++
 			}
@@ -145,49 +145,49 @@ func TestTimelineSchedulerDown(t *testing.T) {
 		require.Equal(t, 2, pending)
 		began := r.now()
 		require.NoError(t, r.Systemd("cp-1").Start("kube-scheduler"))
-		r.until(r.kernel.Now().Add(30*time.Second), func() bool { return readyPods(r.Cluster) == 8 })
+		r.runUntil(r.kernel.Now().Add(30*time.Second), func() bool { return readyPods(r.Cluster) == 8 })
 		// The lock already names this machine, so the takeover is visible only in the scheduler's own state.
-		leads := r.after("leads kube-scheduler", "cp-1", began)
+		leads := r.delayUntil("leads kube-scheduler", "cp-1", began)
 		f.set("scheduler start to lead", leads)
 		f.set("lead to all pods Ready", r.now()-began-leads)
 	})
 }
 
 func TestTimelineAPIServerStartsWithoutQuorum(t *testing.T) {
-	external := func() *spec.Cluster { return specOf(spec.External, spec.Kubeadm, 0) }
-	timeline(t, "16", external, func(r *rig, f *figures) {
-		r.fault()
+	external := func() *spec.ClusterSpec { return specOf(spec.External, spec.Kubeadm, 0) }
+	runTimeline(t, "16", external, func(r *testRig, f *measurements) {
+		r.markFaultTime()
 		for _, member := range []string{"etcd-2", "etcd-3"} {
-			r.endEtcd(member)
+			r.stopEtcd(member)
 		}
 		r.wait(5 * time.Second)
 		started := r.restartAPIServer(t)
-		f.at(r, "one member of three, exit 255", "kube-apiserver cp-1", "exit 255", started)
-		r.endEtcd("etcd-1")
+		f.setDelay(r, "one member of three, exit 255", "kube-apiserver cp-1", "exit 255", started)
+		r.stopEtcd("etcd-1")
 		r.wait(5 * time.Second)
 		started = r.restartAPIServer(t)
-		f.at(r, "no member, exit 1", "kube-apiserver cp-1", "exit 1 ", started)
+		f.setDelay(r, "no member, exit 1", "kube-apiserver cp-1", "exit 1 ", started)
 	})
 }
 
 // stopEtcd kills an etcd member and prevents its restart.
-func (r *rig) endEtcd(machine string) {
+func (r *testRig) stopEtcd(machine string) {
 	require.NoError(r.t, r.faults.Kill("etcd", machine))
 	require.NoError(r.t, r.Systemd(machine).Stop("etcd", func() {}))
 }
 
 // restartAPIServer kills the API server on cp-1, runs its replacement until it exits, and returns the replacement's
 // start time.
-func (r *rig) restartAPIServer(t *testing.T) float64 {
+func (r *testRig) restartAPIServer(t *testing.T) float64 {
 	const who = "kube-apiserver cp-1"
 	now := r.now()
-	running := func() bool { return r.last(who, "start") > now }
-	if _, err := r.faults.process("kube-apiserver", "cp-1"); err == nil {
+	running := func() bool { return r.lastSeen(who, "start") > now }
+	if _, err := r.faults.findProcess("kube-apiserver", "cp-1"); err == nil {
 		require.NoError(t, r.faults.Kill("kube-apiserver", "cp-1"))
 	}
-	require.True(t, r.until(r.kernel.Now().Add(10*time.Minute), running))
-	started := r.last(who, "start")
-	ended := func() bool { return r.last(who, "exit") > started }
-	require.True(t, r.until(r.kernel.Now().Add(2*time.Minute), ended))
+	require.True(t, r.runUntil(r.kernel.Now().Add(10*time.Minute), running))
+	started := r.lastSeen(who, "start")
+	ended := func() bool { return r.lastSeen(who, "exit") > started }
+	require.True(t, r.runUntil(r.kernel.Now().Add(2*time.Minute), ended))
 	return started
 }

@@ -20,16 +20,16 @@ import (
 // immediately on return.
 
 // sixNodesSpec returns a cluster with six zoneless workers and one control plane machine that is not a node.
-func sixNodes() *spec.Cluster {
+func sixNodesSpec() *spec.ClusterSpec {
 	s := specOf(spec.Single, spec.Systemd, 6)
 	s.Zones = nil
 	return s
 }
 
 // sampleWorkloads returns a Deployment and a StatefulSet with n replicas each, a DaemonSet and a bare pod.
-func workloads(n int32) []api.Object {
+func sampleWorkloads(n int32) []api.Object {
 	template := func(name string) (*metav1.LabelSelector, corev1.PodTemplateSpec) {
-		d := deployment(name, n)
+		d := newDeployment(name, n)
 		return d.Spec.Selector, d.Spec.Template
 	}
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "sts", Namespace: "default"},
@@ -38,18 +38,18 @@ func workloads(n int32) []api.Object {
 	daemon := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Name: "ds", Namespace: "default"}}
 	daemon.Spec.Selector, daemon.Spec.Template = template("ds")
 	bare := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bare", Namespace: "default"},
-		Spec: deployment("bare", 1).Spec.Template.Spec}
-	return []api.Object{deployment("web", n), set, daemon, bare}
+		Spec: newDeployment("bare", 1).Spec.Template.Spec}
+	return []api.Object{newDeployment("web", n), set, daemon, bare}
 }
 
 // stopKubelet kills a worker's kubelet and prevents its restart.
-func (r *rig) cut(worker string) {
+func (r *testRig) stopKubelet(worker string) {
 	require.NoError(r.t, r.faults.Kill("kubelet", worker))
 	require.NoError(r.t, r.Systemd(worker).Stop("kubelet", func() {}))
 }
 
-func (r *rig) podsOn(node string) (names []string) {
-	for _, pod := range pods(r.Cluster) {
+func (r *testRig) podsOn(node string) (names []string) {
+	for _, pod := range defaultNamespacePods(r.Cluster) {
 		if pod.Spec.NodeName == node {
 			names = append(names, pod.Name)
 		}
@@ -58,13 +58,13 @@ func (r *rig) podsOn(node string) (names []string) {
 }
 
 func TestTimelineNodeDetection(t *testing.T) {
-	many := func() *spec.Cluster {
+	many := func() *spec.ClusterSpec {
 		s := specOf(spec.Single, spec.Systemd, 24)
 		s.Zones = nil
 		return s
 	}
-	timeline(t, "00", many, func(r *rig, f *figures) {
-		r.fault()
+	runTimeline(t, "00", many, func(r *testRig, f *measurements) {
+		r.markFaultTime()
 		r.wait(15 * time.Second) // wait until every node has renewed its Lease
 		random := r.kernel.Rand("when nodes die and return")
 		var losses, renewals samples.Sample
@@ -72,13 +72,13 @@ func TestTimelineNodeDetection(t *testing.T) {
 			lost := map[string]float64{}
 			for _, worker := range r.spec.Workers[:12] { // only half of the zone fails, so the zone's state stays Normal
 				r.wait(random.Between(0, 2*time.Second))
-				r.cut(worker.Name)
+				r.stopKubelet(worker.Name)
 				lost[worker.Name] = r.now()
 			}
 			r.wait(time.Minute)
 			for _, worker := range r.spec.Workers[:12] {
 				at := lost[worker.Name]
-				unknown, ok := r.first("node "+worker.Name, "Unknown", at)
+				unknown, ok := r.firstSeen("node "+worker.Name, "Unknown", at)
 				require.True(t, ok)
 				renewed := r.renewed[worker.Name]
 				losses, renewals = append(losses, unknown-at), append(renewals, unknown-renewed[len(renewed)-1])
@@ -91,48 +91,48 @@ func TestTimelineNodeDetection(t *testing.T) {
 			f.set("Unknown after the loss, "+part, losses.Quantile(q))
 			f.set("Unknown after the last renewal, "+part, renewals.Quantile(q))
 		}
-		f.set("Unknown after the last renewal, p", samples.Same(renewals, detections))
+		f.set("Unknown after the last renewal, p", samples.TwoSampleKS(renewals, recordedDetections))
 	})
 }
 
 // recordedDetections holds the recorded seconds from a node's last Lease renewal until it became Unknown. Of nodes that
 // failed together and were detected in the same pass, only the first is included.
-var detections = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.833, 52.631, 51.651, 52.337, 54.645, 51.141, 52.985,
+var recordedDetections = samples.Sample{51.850, 54.936, 52.017, 53.885, 52.833, 52.631, 51.651, 52.337, 54.645, 51.141, 52.985,
 	52.849, 52.627, 53.624, 50.348, 55.067, 53.237, 51.038, 53.040, 52.353}
 
 func TestTimelineNodeFailure(t *testing.T) {
-	timeline(t, "01", sixNodes, func(r *rig, f *figures) {
-		create(t, r.Cluster, workloads(6)...)
+	runTimeline(t, "01", sixNodesSpec, func(r *testRig, f *measurements) {
+		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
 		lost := r.podNode("bare")
 		there := r.podsOn(lost)
-		r.fault()
+		r.markFaultTime()
 		require.NoError(t, r.faults.Crash(lost))
 		r.wait(7 * time.Minute)
-		unknown := f.at(r, "Unknown", "node "+lost, "Unknown", 0)
-		tainted := f.at(r, "NoExecute after Unknown", "node "+lost, "Unknown unreachable:NoExecute", unknown)
+		unknown := f.setDelay(r, "Unknown", "node "+lost, "Unknown", 0)
+		tainted := f.setDelay(r, "NoExecute after Unknown", "node "+lost, "Unknown unreachable:NoExecute", unknown)
 		for _, pod := range there {
-			f.at(r, "pod not Ready after Unknown", "pod "+pod, "Running", unknown)
-			deleted, ok := r.first("pod "+pod, "Running Terminating", 0)
+			f.setDelay(r, "pod not Ready after Unknown", "pod "+pod, "Running", unknown)
+			deleted, ok := r.firstSeen("pod "+pod, "Running Terminating", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !ok, "of all only the DaemonSet's is not deleted: %s", pod)
 			if ok {
 				f.set("deletionTimestamp after NoExecute", deleted-tainted)
 			}
 			if strings.HasPrefix(pod, "web-") {
-				f.set("replacement after deletionTimestamp", r.created("web-", deleted)-deleted)
+				f.set("replacement after deletionTimestamp", r.podCreatedAt("web-", deleted)-deleted)
 			}
 			require.Contains(t, r.podsOn(lost), pod, "it stays Terminating")
 		}
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(90 * time.Second)
-		back := r.after("node "+lost, "True", 420) + 420
-		f.set("NoExecute off after Ready", r.exactly("node "+lost, "True", back))
+		back := r.delayUntil("node "+lost, "True", 420) + 420
+		f.set("NoExecute off after Ready", r.delayUntilExact("node "+lost, "True", back))
 		for _, pod := range there {
-			gone, deleted := r.first("pod "+pod, "gone", 0)
+			gone, deleted := r.firstSeen("pod "+pod, "gone", 0)
 			require.Equal(t, strings.HasPrefix(pod, "ds-"), !deleted)
 			switch {
 			case deleted && strings.HasPrefix(pod, "sts-"):
-				f.set("StatefulSet's pod again after", r.created(pod, gone)-gone)
+				f.set("StatefulSet's pod again after", r.podCreatedAt(pod, gone)-gone)
 				fallthrough
 			case deleted:
 				f.set("Terminating pod gone after Ready", gone-back)
@@ -142,8 +142,8 @@ func TestTimelineNodeFailure(t *testing.T) {
 }
 
 // podNode returns the node that the named pod is bound to.
-func (r *rig) podNode(name string) string {
-	for _, pod := range pods(r.Cluster) {
+func (r *testRig) podNode(name string) string {
+	for _, pod := range defaultNamespacePods(r.Cluster) {
 		if pod.Name == name {
 			return pod.Spec.NodeName
 		}
@@ -152,9 +152,9 @@ func (r *rig) podNode(name string) string {
 }
 
 // podCreatedAt returns when the next pod with the given name prefix was first seen.
-func (r *rig) created(name string, from float64) float64 {
-	for _, m := range r.marks {
-		if m.at >= from && strings.HasPrefix(m.who, "pod "+name) && m.what == "Pending" {
+func (r *testRig) podCreatedAt(name string, from float64) float64 {
+	for _, m := range r.observations {
+		if m.at >= from && strings.HasPrefix(m.subject, "pod "+name) && m.state == "Pending" {
 			return m.at
 		}
 	}
@@ -163,21 +163,21 @@ func (r *rig) created(name string, from float64) float64 {
 
 // In the recording, the node returns instantly at 124s. In the simulation, a machine takes 20 to 30s to boot.
 func TestTimelineNodeReboot(t *testing.T) {
-	timeline(t, "02", sixNodes, func(r *rig, f *figures) {
-		create(t, r.Cluster, workloads(6)...)
+	runTimeline(t, "02", sixNodesSpec, func(r *testRig, f *measurements) {
+		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
 		lost := r.podNode("bare")
 		there := r.podsOn(lost)
-		r.fault()
+		r.markFaultTime()
 		require.NoError(t, r.faults.Crash(lost))
 		r.wait(100 * time.Second)
 		require.NoError(t, r.faults.Start(lost))
 		r.wait(60 * time.Second)
-		f.at(r, "Unknown", "node "+lost, "Unknown", 0)
-		back := r.after("node "+lost, "True", 100) + 100
-		f.set("NoExecute off after Ready", r.exactly("node "+lost, "True", back))
+		f.setDelay(r, "Unknown", "node "+lost, "Unknown", 0)
+		back := r.delayUntil("node "+lost, "True", 100) + 100
+		f.set("NoExecute off after Ready", r.delayUntilExact("node "+lost, "True", back))
 		for _, pod := range there {
-			f.set("pod Ready after the node", r.exactly("pod "+pod, "Running Ready", back))
+			f.set("pod Ready after the node", r.delayUntilExact("pod "+pod, "Running Ready", back))
 		}
 		f.set("pods deleted", float64(r.count("pod ", "Running Terminating")))
 		require.ElementsMatch(t, there, r.podsOn(lost))
@@ -185,35 +185,35 @@ func TestTimelineNodeReboot(t *testing.T) {
 }
 
 func TestTimelineMostNodesDown(t *testing.T) {
-	timeline(t, "04", sixNodes, func(r *rig, f *figures) {
-		create(t, r.Cluster, workloads(6)...)
+	runTimeline(t, "04", sixNodesSpec, func(r *testRig, f *measurements) {
+		mustCreate(t, r.Cluster, sampleWorkloads(6)...)
 		r.wait(40 * time.Second)
-		r.fault()
+		r.markFaultTime()
 		require.NoError(t, r.faults.Crash("worker-4"))
 		r.wait(20 * time.Second) // so that worker-4 is detected in an earlier monitor pass than the others
 		for _, worker := range []string{"worker-1", "worker-2", "worker-3"} {
 			require.NoError(t, r.faults.Crash(worker))
 		}
 		r.wait(400 * time.Second)
-		first := f.at(r, "Unknown of the first", "node worker-4", "Unknown", 0)
-		tainted := f.at(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
+		first := f.setDelay(r, "Unknown of the first", "node worker-4", "Unknown", 0)
+		tainted := f.setDelay(r, "NoExecute of the first after Unknown", "node worker-4", "Unknown unreachable:NoExecute", first)
 		others := []string{"worker-1", "worker-2", "worker-3"}
-		look := 0.0 // time of the monitor pass in which more than 55% of the zone becomes unhealthy
+		passTime := 0.0 // time of the monitor pass in which more than 55% of the zone becomes unhealthy
 		for _, worker := range others {
-			f.set("Unknown of the others", r.after("node "+worker, "Unknown", 20))
-			look = max(look, r.after("node "+worker, "Unknown", 0))
+			f.set("Unknown of the others", r.delayUntil("node "+worker, "Unknown", 20))
+			passTime = max(passTime, r.delayUntil("node "+worker, "Unknown", 0))
 		}
 		for _, worker := range others {
-			if r.after("node "+worker, "Unknown", 0) < look-1 {
+			if r.delayUntil("node "+worker, "Unknown", 0) < passTime-1 {
 				continue // this node was detected while the zone was still Normal
 			}
 			require.NotContains(t, r.stateAt("node "+worker, 420), "NoExecute", "the zone has passed 55 %")
 			for _, pod := range r.podsOn(worker) {
-				require.Zero(t, r.last("pod "+pod, "Running Terminating"), pod)
+				require.Zero(t, r.lastSeen("pod "+pod, "Running Terminating"), pod)
 			}
 		}
 		for _, pod := range r.podsOn("worker-4") {
-			if deleted := r.last("pod "+pod, "Running Terminating"); !strings.HasPrefix(pod, "ds-") {
+			if deleted := r.lastSeen("pod "+pod, "Running Terminating"); !strings.HasPrefix(pod, "ds-") {
 				f.set("deletionTimestamp after NoExecute", deleted-tainted)
 			}
 		}

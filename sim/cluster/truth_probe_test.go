@@ -20,38 +20,38 @@ import (
 )
 
 const (
-	probeEvery = 200 * time.Millisecond
-	probeLimit = 10 * time.Second
+	probeInterval = 200 * time.Millisecond
+	probeTimeout  = 10 * time.Second
 )
 
 // probe sends requests repeatedly, like the clients in the recordings. The W (write), R (read) and C (cached read)
 // probes use a new connection for each request and do not wait for responses. WK and RK send requests sequentially on a
 // persistent connection. D probes query one machine directly.
 type probe struct {
-	rig     *rig
-	name    string
-	addr    string
-	kept    *hardware.Transport
-	request func() *api.Request
-	tries   []try
+	rig      *testRig
+	name     string
+	addr     string
+	conn     *hardware.Transport
+	request  func() *api.Request
+	attempts []attempt
 }
 
 // attempt is one request sent by a probe.
-type try struct {
+type attempt struct {
 	began, ended sim.Time
 	err          error
 }
 
 // startProbes starts all probes and watchers.
-func (r *rig) startProbes() {
-	create(r.t, r.Cluster, configMap("probe"), configMap("idle"))
+func (r *testRig) startProbes() {
+	mustCreate(r.t, r.Cluster, configMap("probe"), configMap("idle"))
 	r.prober = r.Machine(spec.Admin).Start("probe", func(*hardware.Process) {})
 	server := spec.BalancerName + ":6443"
 	// Connect one at a time, so that each of the three persistent connections lands on a different server.
 	for _, name := range []string{"WK", "RK", "WB", "WI"} {
 		for i := range 3 {
 			if full := fmt.Sprintf("%s%d", name, i+1); strings.HasSuffix(name, "K") {
-				r.probe(full, server).closed()
+				r.newProbe(full, server).runClosedLoop()
 			} else {
 				(&watcher{rig: r, name: full}).connect()
 			}
@@ -59,14 +59,14 @@ func (r *rig) startProbes() {
 		}
 	}
 	for _, name := range []string{"W", "R", "C"} {
-		r.probe(name, server).open()
+		r.newProbe(name, server).runOpenLoop()
 	}
 	for _, h := range r.hosts {
 		if h.Role == spec.RoleControlPlane {
 			for _, path := range []string{"livez", "readyz"} {
-				p := r.probe(path+" "+h.Name, h.Name+":6443")
+				p := r.newProbe(path+" "+h.Name, h.Name+":6443")
 				p.request = func() *api.Request { return &api.Request{Verb: api.Get, Path: "/" + path} }
-				p.direct()
+				p.runDirect()
 			}
 		}
 	}
@@ -74,13 +74,13 @@ func (r *rig) startProbes() {
 }
 
 // stopProbes stops all probes and watchers.
-func (r *rig) stopProbes() { r.prober.Signal(hardware.SIGKILL) }
+func (r *testRig) stopProbes() { r.prober.Signal(hardware.SIGKILL) }
 
 func configMap(name string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}
 }
 
-func (r *rig) probe(name, addr string) *probe {
+func (r *testRig) newProbe(name, addr string) *probe {
 	p := &probe{rig: r, name: name, addr: addr}
 	read := api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "default", Name: "probe"}
 	switch name[0] {
@@ -106,43 +106,43 @@ func (p *probe) send(t *hardware.Transport, done func(error)) {
 	request := p.request()
 	request.User = "kubernetes-admin"
 	request.UserAgent = "probe"
-	request.Within = probeLimit
+	request.Timeout = probeTimeout
 	began := p.rig.kernel.Now()
-	t.Start(p.addr, request, probeLimit, func(resp any, err error) {
-		one := try{began: began, ended: p.rig.kernel.Now(), err: err}
+	t.Start(p.addr, request, probeTimeout, func(resp any, err error) {
+		one := attempt{began: began, ended: p.rig.kernel.Now(), err: err}
 		if answer, ok := resp.(*api.Response); ok && answer.Status >= 400 {
 			one.err = fmt.Errorf("HTTP %d %s", answer.Status, answer.Body)
 		}
-		p.tries = append(p.tries, one)
+		p.attempts = append(p.attempts, one)
 		done(one.err)
 	})
 }
 
 // runOpenLoop sends requests at a fixed rate, each on a new connection.
-func (p *probe) open() {
-	p.rig.prober.Scope().After(probeEvery, p.name, p.open)
+func (p *probe) runOpenLoop() {
+	p.rig.prober.Scope().After(probeInterval, p.name, p.runOpenLoop)
 	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
 	p.send(t, func(error) { t.Close() })
 }
 
 // runClosedLoop sends each request after the previous response, reusing the connection until it fails.
-func (p *probe) closed() {
-	if p.kept == nil {
-		p.kept = hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
+func (p *probe) runClosedLoop() {
+	if p.conn == nil {
+		p.conn = hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
 	}
 	began := p.rig.kernel.Now()
-	p.send(p.kept, func(err error) {
+	p.send(p.conn, func(err error) {
 		var status apierrors.APIStatus
 		if err != nil && !asStatus(err, &status) {
-			p.kept.Close()
-			p.kept = nil
+			p.conn.Close()
+			p.conn = nil
 		}
-		p.rig.prober.Scope().After(max(0, probeEvery-p.rig.kernel.Now().Sub(began)), p.name, p.closed)
+		p.rig.prober.Scope().After(max(0, probeInterval-p.rig.kernel.Now().Sub(began)), p.name, p.runClosedLoop)
 	})
 }
 
 // runDirect queries one machine half a second after each response and records changes in the result.
-func (p *probe) direct() {
+func (p *probe) runDirect() {
 	t := hardware.NewTransport(p.rig.prober, hardware.TransportConfig{})
 	began := p.rig.now()
 	p.send(t, func(err error) {
@@ -153,9 +153,9 @@ func (p *probe) direct() {
 		}
 		if who := "D " + p.name; p.rig.state[who] != text {
 			p.rig.state[who] = text
-			p.rig.marks = append(p.rig.marks, mark{began, who, text})
+			p.rig.observations = append(p.rig.observations, observation{began, who, text})
 		}
-		p.rig.prober.Scope().After(500*time.Millisecond, p.name, p.direct)
+		p.rig.prober.Scope().After(500*time.Millisecond, p.name, p.runDirect)
 	})
 }
 
@@ -166,10 +166,10 @@ func asStatus(err error, status *apierrors.APIStatus) bool {
 }
 
 // failedBetween returns the failed requests that started in the given interval.
-func (p *probe) failed(from, to float64) []try {
-	var all []try
-	for _, one := range p.tries {
-		if one.err != nil && p.rig.since(one.began) >= from && p.rig.since(one.began) < to {
+func (p *probe) failedBetween(from, to float64) []attempt {
+	var all []attempt
+	for _, one := range p.attempts {
+		if one.err != nil && p.rig.sinceFault(one.began) >= from && p.rig.sinceFault(one.began) < to {
 			all = append(all, one)
 		}
 	}
@@ -177,10 +177,10 @@ func (p *probe) failed(from, to float64) []try {
 }
 
 // countSlowerThan counts the successful requests that took longer than the given number of seconds.
-func (p *probe) slow(than float64) int {
+func (p *probe) countSlowerThan(seconds float64) int {
 	n := 0
-	for _, one := range p.tries {
-		if one.err == nil && one.ended.Sub(one.began).Seconds() > than {
+	for _, one := range p.attempts {
+		if one.err == nil && one.ended.Sub(one.began).Seconds() > seconds {
 			n++
 		}
 	}
@@ -188,8 +188,8 @@ func (p *probe) slow(than float64) int {
 }
 
 // maxLatency returns the duration of the slowest successful request, in seconds.
-func (p *probe) slowest() (longest float64) {
-	for _, one := range p.tries {
+func (p *probe) maxLatency() (longest float64) {
+	for _, one := range p.attempts {
 		if one.err == nil {
 			longest = max(longest, one.ended.Sub(one.began).Seconds())
 		}
@@ -198,9 +198,9 @@ func (p *probe) slowest() (longest float64) {
 }
 
 // countSuccesses counts the named probe's successful responses in an interval.
-func (r *rig) successes(name string, from, to float64) (n int) {
-	for _, one := range r.named(name).tries {
-		if at := r.since(one.ended); one.err == nil && at >= from && at < to {
+func (r *testRig) countSuccesses(name string, from, to float64) (n int) {
+	for _, one := range r.probeNamed(name).attempts {
+		if at := r.sinceFault(one.ended); one.err == nil && at >= from && at < to {
 			n++
 		}
 	}
@@ -208,21 +208,21 @@ func (r *rig) successes(name string, from, to float64) (n int) {
 }
 
 // lastFailure returns the start time of the named probes' last failed request.
-func (r *rig) lastFailure(names ...string) (last float64) {
+func (r *testRig) lastFailure(names ...string) (last float64) {
 	for _, name := range names {
-		for _, one := range r.named(name).failed(-1, 1e6) {
-			last = max(last, r.since(one.began))
+		for _, one := range r.probeNamed(name).failedBetween(-1, 1e6) {
+			last = max(last, r.sinceFault(one.began))
 		}
 	}
 	return last
 }
 
 // longestGap returns the length and start of the longest period without a success that overlaps the given interval.
-func (p *probe) gap(from, to float64) (length, began float64) {
+func (p *probe) longestGap(from, to float64) (length, began float64) {
 	var good []float64
-	for _, one := range p.tries {
+	for _, one := range p.attempts {
 		if one.err == nil {
-			good = append(good, p.rig.since(one.ended))
+			good = append(good, p.rig.sinceFault(one.ended))
 		}
 	}
 	slices.Sort(good)
@@ -239,25 +239,25 @@ func (p *probe) summary() string {
 	first := 0.0
 	last := 0.0
 	n := 0
-	for _, one := range p.tries {
+	for _, one := range p.attempts {
 		if one.err != nil {
 			if n == 0 {
-				first = p.rig.since(one.began)
+				first = p.rig.sinceFault(one.began)
 			}
 			n++
-			last = p.rig.since(one.began)
+			last = p.rig.sinceFault(one.began)
 			text, _, _ := strings.Cut(one.err.Error(), "\n")
 			texts[text]++
 		}
 	}
-	gap, at := p.gap(-10, 1e6)
-	return fmt.Sprintf("%s: %d tries, %d failed %.2f..%.2f, gap %.2f at %.2f, %d slow, %v", p.name, len(p.tries), n,
-		first, last, gap, at, p.slow(0.9), texts)
+	gap, at := p.longestGap(-10, 1e6)
+	return fmt.Sprintf("%s: %d tries, %d failed %.2f..%.2f, gap %.2f at %.2f, %d slow, %v", p.name, len(p.attempts), n,
+		first, last, gap, at, p.countSlowerThan(0.9), texts)
 }
 
 // watcher keeps a watch open, on either a frequently written object or an idle one.
 type watcher struct {
-	rig  *rig
+	rig  *testRig
 	name string
 	last sim.Time
 }
@@ -275,16 +275,16 @@ func (w *watcher) connect() {
 		now := r.kernel.Now()
 		if !up {
 			up, w.last = true, now
-			r.change("watch "+w.name, "up")
+			r.recordChange("watch "+w.name, "up")
 		}
 		if gap := now.Sub(w.last); name == "probe" && gap > time.Second {
 			text := fmt.Sprintf("gap %.2f", gap.Seconds())
-			r.marks = append(r.marks, mark{r.since(w.last), "watch " + w.name, text})
+			r.observations = append(r.observations, observation{r.sinceFault(w.last), "watch " + w.name, text})
 		}
 		w.last = now
 	}, func(err error) {
 		if up {
-			r.change("watch "+w.name, "break "+fmt.Sprint(err))
+			r.recordChange("watch "+w.name, "break "+fmt.Sprint(err))
 		}
 		t.Close()
 		r.prober.Scope().After(100*time.Millisecond, w.name, w.connect)
@@ -292,7 +292,7 @@ func (w *watcher) connect() {
 }
 
 // probeNamed returns the probe with the given name.
-func (r *rig) named(name string) *probe {
+func (r *testRig) probeNamed(name string) *probe {
 	for _, p := range r.probes {
 		if p.name == name {
 			return p

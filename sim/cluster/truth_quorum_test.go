@@ -14,8 +14,8 @@ import (
 )
 
 // timedRequest is one request from the administrator's machine on its own connection, together with its outcome.
-type asked struct {
-	r      *rig
+type timedRequest struct {
+	r      *testRig
 	began  float64
 	done   bool
 	took   float64
@@ -23,12 +23,12 @@ type asked struct {
 	err    string
 }
 
-func (r *rig) ask(request *api.Request) *asked {
+func (r *testRig) sendRequest(request *api.Request) *timedRequest {
 	request.User, request.UserAgent = "kubernetes-admin", "kubectl/v1.36.0"
 	if r.prober == nil {
 		r.prober = r.Machine(spec.Admin).Start("kubectl", func(*hardware.Process) {})
 	}
-	a := &asked{r: r, began: r.now()}
+	a := &timedRequest{r: r, began: r.now()}
 	t := hardware.NewTransport(r.prober, hardware.TransportConfig{})
 	t.Start(r.spec.Server()+":6443", request, 0, func(resp any, err error) {
 		a.done, a.took = true, r.now()-a.began
@@ -43,73 +43,73 @@ func (r *rig) ask(request *api.Request) *asked {
 }
 
 // record requires that the request finished with an error containing text, and records its duration.
-func (a *asked) figure(f *figures, name, text string) {
+func (a *timedRequest) record(f *measurements, name, text string) {
 	a.r.t.Helper()
 	require.True(a.r.t, a.done, "%s: no answer", name)
 	require.Contains(a.r.t, a.err, text, name)
 	f.set(name, a.took)
 }
 
-func createMap(name string) *api.Request {
+func createConfigMapRequest(name string) *api.Request {
 	return &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: metav1.NamespaceDefault,
 		Object: configMap(name)}
 }
 
-func listPods(version string) *api.Request {
+func listPodsRequest(version string) *api.Request {
 	return &api.Request{Verb: api.List, Resource: api.Pods, Namespace: metav1.NamespaceDefault, ResourceVersion: version}
 }
 
-func getPath(path string) *api.Request { return &api.Request{Verb: api.Get, Path: path} }
+func pathRequest(path string) *api.Request { return &api.Request{Verb: api.Get, Path: path} }
 
 // One API server without a liveness probe uses three external etcd members, two of which are killed for 240s. The
 // recorded times include a second or two of kubectl startup and a slower etcd start. Here systemd restarts the managers
 // after 5s; the recording's supervisor waited 0, 10 and 20s.
 func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
-	one := func() *spec.Cluster {
+	one := func() *spec.ClusterSpec {
 		s := specOf(spec.External, spec.Systemd, 4)
 		s.ControlPlanes, s.LoadBalancer = 1, nil
 		return s
 	}
-	timeline(t, "08", one, func(r *rig, f *figures) {
-		create(t, r.Cluster, deployment("web", 4))
+	runTimeline(t, "08", one, func(r *testRig, f *measurements) {
+		mustCreate(t, r.Cluster, newDeployment("web", 4))
 		r.wait(30 * time.Second)
-		lost := []string{r.world.Etcd().Leader, r.follows()}
-		r.ask(getPath("/healthz")) // prime the health check, whose result is cached for one second
+		lost := []string{r.world.Etcd().Leader, r.etcdFollower()}
+		r.sendRequest(pathRequest("/healthz")) // prime the health check, whose result is cached for one second
 		r.wait(300 * time.Millisecond)
-		r.fault()
+		r.markFaultTime()
 		for _, member := range lost {
-			r.endEtcd(member)
+			r.stopEtcd(member)
 		}
 		r.wait(300 * time.Millisecond)
-		healthz, cached := r.ask(getPath("/healthz")), r.ask(listPods("0"))
+		healthz, cached := r.sendRequest(pathRequest("/healthz")), r.sendRequest(listPodsRequest("0"))
 		r.wait(300 * time.Millisecond)
-		first, list := r.ask(createMap("first")), r.ask(listPods(""))
+		first, list := r.sendRequest(createConfigMapRequest("first")), r.sendRequest(listPodsRequest(""))
 		r.wait(time.Second)
-		livez := r.ask(getPath("/livez"))
+		livez := r.sendRequest(pathRequest("/livez"))
 		r.wait(200 * time.Millisecond)
-		readyz := r.ask(getPath("/readyz"))
+		readyz := r.sendRequest(pathRequest("/readyz"))
 		r.wait(13 * time.Second)
 		require.Equal(t, 200, healthz.status, "the first second still 200")
 		require.Empty(t, cached.err)
-		first.figure(f, "create while the old leader is believed in", "etcdserver: request timed out")
+		first.record(f, "create while the old leader is believed in", "etcdserver: request timed out")
 		f.set("livez and readyz fail after", max(livez.took, readyz.took))
 		require.Equal(t, []int{500, 500}, []int{livez.status, readyz.status})
-		second, cached := r.ask(createMap("second")), r.ask(listPods("0"))
+		second, cached := r.sendRequest(createConfigMapRequest("second")), r.sendRequest(listPodsRequest("0"))
 		r.wait(75 * time.Second)
 		require.Empty(t, cached.err, "cached reads go on")
-		second.figure(f, "create without a leader", "Timeout: request did not complete within requested timeout")
-		list.figure(f, "list", "the server was unable to return a response in the time allotted")
-		late := r.ask(listPods("0"))
+		second.record(f, "create without a leader", "Timeout: request did not complete within requested timeout")
+		list.record(f, "list", "the server was unable to return a response in the time allotted")
+		late := r.sendRequest(listPodsRequest("0"))
 		r.wait(150 * time.Second)
-		late.figure(f, "cached list of a cache that has lost etcd", "storage is (re)initializing")
-		f.at(r, "KCM exits", "kube-controller-manager cp-1", "exit 1", 0)
-		f.at(r, "scheduler exits", "kube-scheduler cp-1", "exit 1", 0)
+		late.record(f, "cached list of a cache that has lost etcd", "storage is (re)initializing")
+		f.setDelay(r, "KCM exits", "kube-controller-manager cp-1", "exit 1", 0)
+		f.setDelay(r, "scheduler exits", "kube-scheduler cp-1", "exit 1", 0)
 		back := r.now()
 		require.NoError(t, r.Systemd(lost[1]).Start("etcd"))
-		write := r.ask(createMap("third"))
-		for ready := (&asked{}); ready.status != 200 && r.now() < back+30; r.wait(100 * time.Millisecond) {
+		write := r.sendRequest(createConfigMapRequest("third"))
+		for ready := (&timedRequest{}); ready.status != 200 && r.now() < back+30; r.wait(100 * time.Millisecond) {
 			if ready.done || ready.r == nil {
-				ready = r.ask(getPath("/readyz"))
+				ready = r.sendRequest(pathRequest("/readyz"))
 			}
 		}
 		f.set("ready after return", r.now()-back)
@@ -119,8 +119,8 @@ func TestTimelineQuorumLostUnderOneAPIServer(t *testing.T) {
 		for _, worker := range r.spec.Workers {
 			f.set("lease after return", r.leaseAfter(worker.Name, back))
 		}
-		f.takenOver(r, back)
-		f.set("workers falsely Unknown", r.workersLost())
+		f.recordTakeovers(r, back)
+		f.set("workers falsely Unknown", r.countUnknownWorkers())
 		f.set("pods deleted", float64(r.count("pod ", "Running Terminating")))
 		require.True(t, strings.HasPrefix(r.world.Holder("kube-scheduler"), "cp-"))
 	})

@@ -24,147 +24,149 @@ import (
 // recorder that logs observations in seconds since the fault.
 
 // observation is one entry in a testRig's log.
-type mark struct {
-	at        float64 // seconds since the fault at t0
-	who, what string
+type observation struct {
+	at             float64 // seconds since the fault at t0
+	subject, state string
 }
 
 // testRig is a simulated cluster whose state changes are recorded.
-type rig struct {
+type testRig struct {
 	*Cluster
-	t       *testing.T
-	t0      sim.Time
-	marks   []mark
-	probes  []*probe
-	prober  *hardware.Process
-	seen    truth.Changes
-	events  int
-	state   map[string]string   // the last recorded state of each subject
-	leases  map[string]sim.Time // time of each node's last Lease renewal
-	gaps    map[string]float64  // each node's longest gap between Lease renewals since t0
-	renewed map[string][]float64
-	pods    map[string]bool
+	t            *testing.T
+	t0           sim.Time
+	observations []observation
+	probes       []*probe
+	prober       *hardware.Process
+	seen         truth.Changes
+	events       int
+	state        map[string]string   // the last recorded state of each subject
+	leases       map[string]sim.Time // time of each node's last Lease renewal
+	gaps         map[string]float64  // each node's longest gap between Lease renewals since t0
+	renewed      map[string][]float64
+	pods         map[string]bool
 
-	lockVersion string
-	lockRenewed sim.Time // when the controller manager's lock was last written
-	running     map[*hardware.Process]bool
-	held        map[string]sim.Time // time until which each component@machine is killed on start
+	lockVersion   string
+	lockRenewed   sim.Time // when the controller manager's lock was last written
+	running       map[*hardware.Process]bool
+	heldDownUntil map[string]sim.Time // time until which each component@machine is killed on start
 }
 
 // newTestRig runs a cluster until it is ready, and for another minute so that it reaches a steady state.
-func newRig(t *testing.T, seed uint64, s *spec.Cluster) *rig {
-	r := &rig{Cluster: start(t, seed, s), t: t, state: map[string]string{}, leases: map[string]sim.Time{},
+func newTestRig(t *testing.T, seed uint64, s *spec.ClusterSpec) *testRig {
+	r := &testRig{Cluster: startCluster(t, seed, s), t: t, state: map[string]string{}, leases: map[string]sim.Time{},
 		gaps: map[string]float64{}, renewed: map[string][]float64{},
-		running: map[*hardware.Process]bool{}, held: map[string]sim.Time{}}
+		running: map[*hardware.Process]bool{}, heldDownUntil: map[string]sim.Time{}}
 	r.events = len(r.kernel.Trace().Events())
 	r.wait(time.Minute)
 	return r
 }
 
 // wait advances the simulation by d while recording.
-func (r *rig) wait(d time.Duration) { r.until(r.kernel.Now().Add(d), func() bool { return false }) }
+func (r *testRig) wait(d time.Duration) {
+	r.runUntil(r.kernel.Now().Add(d), func() bool { return false })
+}
 
 // runUntil advances the simulation until the deadline or until done returns true, checking done after each new
 // observation. It returns the final result of done.
-func (r *rig) until(at sim.Time, so func() bool) bool {
+func (r *testRig) runUntil(deadline sim.Time, done func() bool) bool {
 	for noted := -1; ; {
-		if n := len(r.marks); n != noted {
+		if n := len(r.observations); n != noted {
 			noted = n
-			if so() {
+			if done() {
 				return true
 			}
 		}
 		next, ok := r.kernel.NextAt()
-		if !ok || next > at {
-			require.NoError(r.t, r.kernel.RunUntil(at))
-			r.look()
-			return so()
+		if !ok || next > deadline {
+			require.NoError(r.t, r.kernel.RunUntil(deadline))
+			r.observe()
+			return done()
 		}
 		_, err := r.kernel.Step()
 		require.NoError(r.t, err)
-		r.look()
+		r.observe()
 	}
 }
 
 // markFaultTime clears the log and makes the current time t0.
-func (r *rig) fault() {
-	r.t0, r.marks = r.kernel.Now(), nil
+func (r *testRig) markFaultTime() {
+	r.t0, r.observations = r.kernel.Now(), nil
 	clear(r.gaps)
 	clear(r.renewed)
-	r.note("mark", "fault")
+	r.record("mark", "fault")
 }
 
 // sinceFault converts a simulation time to seconds since t0.
-func (r *rig) since(at sim.Time) float64 { return at.Sub(r.t0).Seconds() }
+func (r *testRig) sinceFault(at sim.Time) float64 { return at.Sub(r.t0).Seconds() }
 
-func (r *rig) now() float64 { return r.since(r.kernel.Now()) }
+func (r *testRig) now() float64 { return r.sinceFault(r.kernel.Now()) }
 
-func (r *rig) note(who, format string, args ...any) {
+func (r *testRig) record(who, format string, args ...any) {
 	what := format
 	if len(args) > 0 {
 		what = fmt.Sprintf(format, args...)
 	}
-	r.marks = append(r.marks, mark{r.now(), who, what})
+	r.observations = append(r.observations, observation{r.now(), who, what})
 }
 
 // recordChange records a subject's state if it differs from the previous one.
-func (r *rig) change(who, what string) {
+func (r *testRig) recordChange(who, what string) {
 	if r.state[who] != what {
 		r.state[who] = what
-		r.note(who, "%s", what)
+		r.record(who, "%s", what)
 	}
 }
 
 // observe records everything that has changed since the last call.
-func (r *rig) look() {
+func (r *testRig) observe() {
 	events := r.kernel.Trace().Events()
 	for ; r.events < len(events); r.events++ {
 		if e := &events[r.events]; e.Component == "haproxy" && e.Level == sim.Story {
-			r.note("haproxy "+strings.TrimPrefix(e.Object, "server/apiserver/"), "%s", strings.TrimPrefix(e.Reason, "Server"))
+			r.record("haproxy "+strings.TrimPrefix(e.Object, "server/apiserver/"), "%s", strings.TrimPrefix(e.Reason, "Server"))
 		}
 	}
 	changes, world := r.world.Changes(), r.world
 	if changes.Total == r.seen.Total {
 		return
 	}
-	changed := func(i truth.Input) bool { return changes.Of[i] != r.seen.Of[i] }
+	changed := func(i truth.Input) bool { return changes.ByInput[i] != r.seen.ByInput[i] }
 	if changed(truth.EtcdState) {
-		r.change("etcd", world.Etcd().Leader)
+		r.recordChange("etcd", world.Etcd().Leader)
 	}
 	if changed(truth.Leases) {
-		r.lookAtLeases()
+		r.observeLeases()
 	}
 	if changed(truth.LeadersState) {
 		for _, component := range electedComponents {
-			r.change("leads "+component, strings.Join(world.Leaders(component), " "))
+			r.recordChange("leads "+component, strings.Join(world.Leaders(component), " "))
 		}
 	}
 	if changed(truth.Nodes) {
-		r.lookAtNodes()
+		r.observeNodes()
 	}
 	if changed(truth.Pods) {
-		r.lookAtPods()
+		r.observePods()
 	}
 	if changed(truth.EndpointSlices) {
-		r.lookAtEndpoints()
+		r.observeEndpoints()
 	}
 	if changed(truth.APIReadyState) {
 		for _, ready := range world.APIReady() {
-			r.change("readyz "+ready.Machine, fmt.Sprint(ready.Ready))
+			r.recordChange("readyz "+ready.Machine, fmt.Sprint(ready.Ready))
 		}
 	}
 	if changed(truth.Machines) {
-		r.lookAtProcesses()
+		r.observeProcesses()
 	}
 	r.seen = *changes
 }
 
-func (r *rig) lookAtLeases() {
+func (r *testRig) observeLeases() {
 	for _, object := range r.world.Objects(api.Leases) {
 		lease := object.(*coordinationv1.Lease)
 		if slices.Contains(electedComponents[:], lease.Name) && lease.Spec.HolderIdentity != nil {
 			// Keep the full identity, so that a restarted process on the same machine counts as a new holder.
-			r.change("lock "+lease.Name, *lease.Spec.HolderIdentity)
+			r.recordChange("lock "+lease.Name, *lease.Spec.HolderIdentity)
 			if lease.Name == electedComponents[0] && r.lockVersion != lease.ResourceVersion {
 				r.lockVersion, r.lockRenewed = lease.ResourceVersion, r.kernel.Now()
 			}
@@ -185,7 +187,7 @@ func (r *rig) lookAtLeases() {
 	}
 }
 
-func (r *rig) lookAtNodes() {
+func (r *testRig) observeNodes() {
 	for _, object := range r.world.Objects(api.Nodes) {
 		node, state := object.(*corev1.Node), ""
 		for _, condition := range node.Status.Conditions {
@@ -200,19 +202,19 @@ func (r *rig) lookAtNodes() {
 			}
 		}
 		slices.Sort(taints)
-		r.change("node "+node.Name, strings.TrimSpace(state+" "+strings.Join(taints, " ")))
+		r.recordChange("node "+node.Name, strings.TrimSpace(state+" "+strings.Join(taints, " ")))
 	}
 }
 
-func (r *rig) lookAtPods() {
+func (r *testRig) observePods() {
 	there := map[string]bool{}
-	for _, pod := range pods(r.Cluster) {
+	for _, pod := range defaultNamespacePods(r.Cluster) {
 		there["pod "+pod.Name] = true
-		r.change("pod "+pod.Name, podState(pod))
+		r.recordChange("pod "+pod.Name, podState(pod))
 	}
 	for who := range r.pods { // any order: each deleted pod is recorded under its own name
 		if !there[who] {
-			r.change(who, "gone")
+			r.recordChange(who, "gone")
 		}
 	}
 	r.pods = there
@@ -229,7 +231,7 @@ func podState(pod *corev1.Pod) string {
 	return state
 }
 
-func (r *rig) lookAtEndpoints() {
+func (r *testRig) observeEndpoints() {
 	for _, object := range r.world.Objects(api.EndpointSlices) {
 		if slice := object.(*discoveryv1.EndpointSlice); slice.Namespace == "default" && slice.Name == "kubernetes" {
 			var all []string
@@ -237,26 +239,26 @@ func (r *rig) lookAtEndpoints() {
 				all = append(all, endpoint.Addresses...)
 			}
 			slices.Sort(all)
-			r.change("kubernetes-endpoints", fmt.Sprint(len(all)))
+			r.recordChange("kubernetes-endpoints", fmt.Sprint(len(all)))
 		}
 	}
 }
 
 // observeProcesses records the starts and exits of control plane processes, and immediately kills those that are held
 // down.
-func (r *rig) lookAtProcesses() {
-	for _, h := range r.core {
+func (r *testRig) observeProcesses() {
+	for _, h := range r.coreHosts {
 		for _, p := range h.machine.Processes() {
 			if r.running[p] || p.Name == "kubelet" || p.Name == "containerd" {
 				continue
 			}
 			r.running[p] = true
 			who := p.Name + " " + h.Name
-			r.note(who, "start")
+			r.record(who, "start")
 			p.Wait(r.kernel.Root(), func(status hardware.ExitStatus) {
-				r.note(who, "exit %d %s", status.Code, status.Why)
+				r.record(who, "exit %d %s", status.Code, status.Reason)
 			})
-			if until, ok := r.held[p.Name+"@"+h.Name]; ok && r.kernel.Now() < until {
+			if until, ok := r.heldDownUntil[p.Name+"@"+h.Name]; ok && r.kernel.Now() < until {
 				p.Signal(hardware.SIGKILL)
 			}
 		}
@@ -264,13 +266,13 @@ func (r *rig) lookAtProcesses() {
 }
 
 // holdDown kills a component and keeps killing its replacements for d.
-func (r *rig) hold(component, machine string, d time.Duration) {
-	r.held[component+"@"+machine] = r.kernel.Now().Add(d)
+func (r *testRig) holdDown(component, machine string, d time.Duration) {
+	r.heldDownUntil[component+"@"+machine] = r.kernel.Now().Add(d)
 	require.NoError(r.t, r.faults.Kill(component, machine))
 }
 
 // killAll stops a machine's kubelet, so that nothing is restarted, and kills the given components.
-func (r *rig) killAll(machine string, components ...string) {
+func (r *testRig) killAll(machine string, components ...string) {
 	require.NoError(r.t, r.Systemd(machine).Stop("kubelet", func() {}))
 	for _, component := range components {
 		require.NoError(r.t, r.faults.Kill(component, machine))
@@ -279,7 +281,7 @@ func (r *rig) killAll(machine string, components ...string) {
 
 // giveLocks makes a machine hold both leader election locks by removing the managers from the other machines until it
 // has acquired them.
-func (r *rig) giveLocks(machine string) {
+func (r *testRig) giveLocks(machine string) {
 	for _, component := range electedComponents {
 		path := phases.ManifestDir + "/" + component + ".yaml"
 		texts := map[*hardware.Disk][]byte{}
@@ -293,7 +295,7 @@ func (r *rig) giveLocks(machine string) {
 			}
 		}
 		holds := func() bool { return r.world.Holder(component) == machine }
-		require.True(r.t, r.until(r.kernel.Now().Add(2*time.Minute), holds), "%s on %s", component, machine)
+		require.True(r.t, r.runUntil(r.kernel.Now().Add(2*time.Minute), holds), "%s on %s", component, machine)
 		for disk, text := range texts { // any order: each manifest is written to a different disk
 			require.NoError(r.t, disk.WriteFileSync(path, text))
 		}
@@ -303,9 +305,9 @@ func (r *rig) giveLocks(machine string) {
 
 // firstSeen returns the time of a subject's first observation at or after the given time whose state starts with the
 // given prefix.
-func (r *rig) first(who, what string, after float64) (float64, bool) {
-	for _, m := range r.marks {
-		if m.at >= after && m.who == who && strings.HasPrefix(m.what, what) {
+func (r *testRig) firstSeen(who, what string, after float64) (float64, bool) {
+	for _, m := range r.observations {
+		if m.at >= after && m.subject == who && strings.HasPrefix(m.state, what) {
 			return m.at, true
 		}
 	}
@@ -313,17 +315,17 @@ func (r *rig) first(who, what string, after float64) (float64, bool) {
 }
 
 // delayUntil is like firstSeen, but returns the seconds elapsed since from, or 86400 if there is no such observation.
-func (r *rig) after(who, what string, from float64) float64 {
-	if at, ok := r.first(who, what, from); ok {
+func (r *testRig) delayUntil(who, what string, from float64) float64 {
+	if at, ok := r.firstSeen(who, what, from); ok {
 		return at - from
 	}
 	return 86400
 }
 
 // delayUntilExact is like delayUntil, but matches the whole state.
-func (r *rig) exactly(who, what string, from float64) float64 {
-	for _, m := range r.marks {
-		if m.at >= from && m.who == who && m.what == what {
+func (r *testRig) delayUntilExact(who, what string, from float64) float64 {
+	for _, m := range r.observations {
+		if m.at >= from && m.subject == who && m.state == what {
 			return m.at - from
 		}
 	}
@@ -331,9 +333,9 @@ func (r *rig) exactly(who, what string, from float64) float64 {
 }
 
 // lastSeen returns the time of a subject's last observation with the given prefix, or 0 if there is none.
-func (r *rig) last(who, what string) (at float64) {
-	for _, m := range r.marks {
-		if m.who == who && strings.HasPrefix(m.what, what) {
+func (r *testRig) lastSeen(who, what string) (at float64) {
+	for _, m := range r.observations {
+		if m.subject == who && strings.HasPrefix(m.state, what) {
 			at = m.at
 		}
 	}
@@ -341,17 +343,17 @@ func (r *rig) last(who, what string) (at float64) {
 }
 
 // stateAt returns a subject's last recorded state before the given time.
-func (r *rig) stateAt(who string, before float64) (what string) {
-	for _, m := range r.marks {
-		if m.who == who && m.at < before {
-			what = m.what
+func (r *testRig) stateAt(who string, before float64) (what string) {
+	for _, m := range r.observations {
+		if m.subject == who && m.at < before {
+			what = m.state
 		}
 	}
 	return what
 }
 
 // leaseAfter returns the seconds between from and a node's next Lease renewal.
-func (r *rig) leaseAfter(node string, from float64) float64 {
+func (r *testRig) leaseAfter(node string, from float64) float64 {
 	for _, at := range r.renewed[node] {
 		if at >= from {
 			return at - from
@@ -361,19 +363,19 @@ func (r *rig) leaseAfter(node string, from float64) float64 {
 }
 
 // count counts the observations whose subject and state have the given prefixes.
-func (r *rig) count(who, what string) int {
+func (r *testRig) count(who, what string) int {
 	n := 0
-	for _, m := range r.marks {
-		if strings.HasPrefix(m.who, who) && strings.HasPrefix(m.what, what) {
+	for _, m := range r.observations {
+		if strings.HasPrefix(m.subject, who) && strings.HasPrefix(m.state, what) {
 			n++
 		}
 	}
 	return n
 }
 
-func (r *rig) print() {
-	for _, m := range r.marks {
-		r.t.Logf("%8.3f %s: %s", m.at, m.who, m.what)
+func (r *testRig) print() {
+	for _, m := range r.observations {
+		r.t.Logf("%8.3f %s: %s", m.at, m.subject, m.state)
 	}
 	for _, p := range r.probes {
 		r.t.Log(p.summary())

@@ -19,21 +19,21 @@ import (
 var seeds = flag.Int("truth-seeds", 1, "how many runs of each recorded timeline")
 
 // measurements holds the named values measured in one run of a timeline.
-type figures struct {
+type measurements struct {
 	t        *testing.T
 	timeline string
 	got      map[string]float64
 }
 
 // runTimeline runs a test once per seed and compares its measurements with testdata/truth.tsv.
-func timeline(t *testing.T, name string, s func() *spec.Cluster, body func(r *rig, f *figures)) {
+func runTimeline(t *testing.T, name string, s func() *spec.ClusterSpec, body func(r *testRig, f *measurements)) {
 	t.Parallel()
 	for seed := 1; seed <= *seeds; seed++ {
 		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
-			r := newRig(t, uint64(seed), s())
-			f := &figures{t: t, timeline: name, got: map[string]float64{}}
+			r := newTestRig(t, uint64(seed), s())
+			f := &measurements{t: t, timeline: name, got: map[string]float64{}}
 			body(r, f)
-			if !f.hold() || testing.Verbose() && os.Getenv("KSIM_TIMELINE") != "" {
+			if !f.checkAgainstTable() || testing.Verbose() && os.Getenv("KSIM_TIMELINE") != "" {
 				r.print()
 			}
 		})
@@ -41,7 +41,7 @@ func timeline(t *testing.T, name string, s func() *spec.Cluster, body func(r *ri
 }
 
 // set records a measurement. If the name is used more than once, every value must be within bounds.
-func (f *figures) set(name string, value float64) {
+func (f *measurements) set(name string, value float64) {
 	for f.got[name] != 0 && f.got[name] != value {
 		name += "'"
 	}
@@ -50,8 +50,8 @@ func (f *figures) set(name string, value float64) {
 
 // setDelay records the time between from and a subject's first matching observation, and returns the observation's
 // time.
-func (f *figures) at(r *rig, name, who, what string, from float64) float64 {
-	at, ok := r.first(who, what, from)
+func (f *measurements) setDelay(r *testRig, name, who, what string, from float64) float64 {
+	at, ok := r.firstSeen(who, what, from)
 	if !ok {
 		f.t.Errorf("%s: never: %s %s", name, who, what)
 		return 0
@@ -62,7 +62,7 @@ func (f *figures) at(r *rig, name, who, what string, from float64) float64 {
 
 // checkAgainstTable reports whether all measurements are within the table's bounds. Every measurement must have a row
 // and every row a measurement.
-func (f *figures) hold() bool {
+func (f *measurements) checkAgainstTable() bool {
 	text, err := os.ReadFile("testdata/truth.tsv")
 	require.NoError(f.t, err)
 	known := map[string]bool{}

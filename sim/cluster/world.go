@@ -23,8 +23,8 @@ type memberView interface {
 	Term() uint64
 	Commit() uint64
 	Applied() uint64
-	Patience() time.Duration
-	Stands() sim.Time
+	ElectionTimeout() time.Duration
+	ElectionDeadline() sim.Time
 	Quota() int64
 	Alarm() string
 	ClusterID() uint64
@@ -38,7 +38,7 @@ type memberView interface {
 type leaderView interface{ IsLeader() bool }
 
 // apiServerView is the state that an API server exposes to observers.
-type readyView interface {
+type apiServerView interface {
 	Ready() bool       // the result of the server's latest etcd health checks
 	Checked() sim.Time // when the latest etcd health checks started
 	Started() bool
@@ -52,64 +52,64 @@ var electedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
 // world implements truth.World, the observer's read-only view of the cluster. It rereads the state that processes
 // publish whenever it may have changed.
 type world struct {
-	cluster  *Cluster
-	changes  truth.Changes
-	codec    *api.Codec
-	machines uint64 // the datacenter's change count at the last refresh
-	switched uint64 // the count of power and pause changes at the last refresh
+	cluster            *Cluster
+	changes            truth.Changes
+	codec              *api.Codec
+	seenMachineChanges uint64 // the datacenter's change count at the last refresh
+	seenPowerChanges   uint64 // the count of power and pause changes at the last refresh
 
-	members []member
-	last    memberView // the view of the etcd member that exited most recently
+	members    []observedMember
+	lastExited memberView // the view of the etcd member that exited most recently
 	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
 	// one.
-	clusterID   uint64
-	leader      int // index in members of that cluster's leader, or -1
-	clusterName string
-	etcd        truth.Etcd // cached result of Etcd
-	etcdRead    uint64     // the EtcdState change count when etcd was cached
-	seated      []seat     // buffer reused by memberSlots
-	listed      []truth.Machine
-	ready       []truth.Ready
-	leaders     [len(electedComponents)][]string
-	locks       [len(electedComponents)]lockKey
-	newest      *mvcc.Store // store of the most up-to-date member; kept while all members are down
-	forgotten   int64       // number of revisions lost when earlier stores were replaced
-	erased      bool        // every disk that held newestStore has been lost
-	looked      int64       // the revision of newestStore at the last refresh
-	places      []*place    // one entry per resource, most frequently changed first
-	listings    uint64      // number of object caches created so far
+	clusterID     uint64
+	leader        int // index in members of that cluster's leader, or -1
+	clusterName   string
+	etcd          truth.Etcd   // cached result of Etcd
+	etcdVersion   uint64       // the EtcdState change count when etcd was cached
+	slotBuf       []memberSlot // buffer reused by memberSlots
+	machineBuf    []truth.Machine
+	ready         []truth.APIServerReadiness
+	leaders       [len(electedComponents)][]string
+	locks         [len(electedComponents)]lockKey
+	newestStore   *mvcc.Store // store of the most up-to-date member; kept while all members are down
+	lostRevisions int64       // number of revisions lost when earlier stores were replaced
+	dataErased    bool        // every disk that held newestStore has been lost
+	seenRevision  int64       // the revision of newestStore at the last refresh
+	keyspaces     []*keyspace // one entry per resource, most frequently changed first
+	cacheCount    uint64      // number of object caches created so far
 }
 
 // keyspace associates a resource with its etcd key prefix, its observer input and its object cache.
-type place struct {
+type keyspace struct {
 	resource *api.Resource
 	prefix   []byte
 	input    truth.Input
-	list     *listing // nil until an observer requests the objects
+	cache    *objectCache // nil until an observer requests the objects
 }
 
 // observedMember is the last observed state of an etcd member.
-type member struct {
+type observedMember struct {
 	truth.Member
-	store   *mvcc.Store
-	machine *hardware.Machine
-	process *hardware.Process
-	view    memberView // the state published by process
-	id      uint64     // the ID of the member's etcd cluster
-	seat    uint64     // the member's own ID; kept while it is down
-	changed int        // how many times its member list has changed
-	erased  bool       // its disk has been lost since it last ran
+	store             *mvcc.Store
+	machine           *hardware.Machine
+	process           *hardware.Process
+	view              memberView // the state published by process
+	clusterID         uint64     // the ID of the member's etcd cluster
+	memberID          uint64     // the member's own ID; kept while it is down
+	membershipChanges int        // how many times its member list has changed
+	diskLost          bool       // its disk has been lost since it last ran
 }
 
 func newWorld(c *Cluster) *world {
-	w := &world{cluster: c, codec: api.CodecOf(c.kernel), machines: ^uint64(0), leader: -1}
+	w := &world{cluster: c, codec: api.CodecOf(c.kernel), seenMachineChanges: ^uint64(0), leader: -1}
 	for i, name := range electedComponents {
 		w.locks[i] = lockKeyOf(name, c.spec.Flags[name])
 	}
 	for _, res := range api.Resources() {
-		w.places = append(w.places, &place{resource: res, prefix: []byte(res.Prefix), input: truth.InputOf(res.Plural)})
+		w.keyspaces = append(w.keyspaces, &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.InputOf(res.Plural)})
 	}
-	c.dc.OnChange(c.kernel.Invariant("one raft leader a term", w.look))
+	c.dc.OnChange(c.kernel.Invariant("one raft leader a term", w.refresh))
 	return w
 }
 
@@ -117,75 +117,75 @@ func newWorld(c *Cluster) *world {
 func (w *world) Changes() *truth.Changes { return &w.changes }
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
-func (w *world) look() error {
+func (w *world) refresh() error {
 	machines, changed := w.cluster.dc.Changes(), w.cluster.dc.Changed()
 	for _, p := range changed {
 		if h := w.cluster.byName[p.Machine().Name]; h != nil && p.Alive() {
-			w.lookAtProcess(h, p)
+			w.refreshProcess(h, p)
 		}
 	}
-	if w.machines != machines {
-		w.machines = machines
+	if w.seenMachineChanges != machines {
+		w.seenMachineChanges = machines
 		w.changes.Touch(truth.Machines)
-		if switched := w.cluster.dc.Switched(); w.switched != switched {
-			w.switched = switched
+		if switched := w.cluster.dc.StateTransitions(); w.seenPowerChanges != switched {
+			w.seenPowerChanges = switched
 			w.changes.Touch(truth.Power)
 			w.changes.Touch(truth.Faults)
 		}
-		w.lookAtAll()
+		w.refreshAll()
 	}
 	w.followStore()
-	return w.oneLeaderATerm()
+	return w.checkOneLeaderPerTerm()
 }
 
 // refreshAll rereads all observable processes and records those that have exited.
-func (w *world) lookAtAll() {
-	for _, h := range w.cluster.core {
+func (w *world) refreshAll() {
+	for _, h := range w.cluster.coreHosts {
 		running := map[string]*hardware.Process{}
 		for _, p := range h.machine.Processes() {
 			running[p.Name] = p
-			w.lookAtProcess(h, p)
+			w.refreshProcess(h, p)
 		}
-		if h.Member && !slices.ContainsFunc(w.members, func(m member) bool { return m.machine == h.machine }) {
-			w.noteMember(-1, &member{Member: truth.Member{Name: h.Name, Machine: h.Name}, machine: h.machine})
+		if h.RunsEtcd && !slices.ContainsFunc(w.members, func(m observedMember) bool { return m.machine == h.machine }) {
+			w.updateMember(-1, &observedMember{Member: truth.Member{Name: h.Name, Machine: h.Name}, machine: h.machine})
 		}
 		if h.Role != spec.RoleControlPlane {
 			continue
 		}
 		if running["kube-apiserver"] == nil {
-			w.noteReady(h, false)
-			w.noteExpired(h, false)
+			w.setReady(h, false)
+			w.setCertExpired(h, false)
 		}
 		for i, name := range electedComponents {
 			if running[name] == nil {
-				w.noteLeader(i, h.Name, false)
+				w.setLeader(i, h.Name, false)
 			}
 		}
 	}
 	for i := range w.members {
 		if m := &w.members[i]; m.process != nil && !m.process.Alive() {
-			w.last = m.view
+			w.lastExited = m.view
 			ended := truth.Member{Name: m.Name, Machine: m.Machine}
-			w.noteMember(i, &member{Member: ended, machine: m.machine, seat: m.seat})
+			w.updateMember(i, &observedMember{Member: ended, machine: m.machine, memberID: m.memberID})
 		}
 	}
 }
 
 // refreshProcess reads the state that a running process publishes.
-func (w *world) lookAtProcess(h *host, p *hardware.Process) {
+func (w *world) refreshProcess(h *host, p *hardware.Process) {
 	switch v := p.View().(type) {
 	case memberView:
-		w.noteMember(w.memberAt(h, p, v.MemberID()), &member{Member: truth.Member{Name: h.Name, Machine: h.Name,
+		w.updateMember(w.memberIndexOfProcess(h, p, v.MemberID()), &observedMember{Member: truth.Member{Name: h.Name, Machine: h.Name,
 			Up: true, Role: v.Role(), Term: v.Term(), Commit: v.Commit(), Applied: v.Applied(),
-			Patience: v.Patience(), Stands: v.Stands(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
-			machine: h.machine, process: p, store: v.Store(), view: v, id: v.ClusterID(), seat: v.MemberID(),
-			changed: v.MembersChanged()})
-	case readyView:
-		w.noteServer(h, p, v)
+			ElectionTimeout: v.ElectionTimeout(), ElectionDeadline: v.ElectionDeadline(), Size: v.Store().Size(), Quota: v.Quota(), Alarm: v.Alarm()},
+			machine: h.machine, process: p, store: v.Store(), view: v, clusterID: v.ClusterID(), memberID: v.MemberID(),
+			membershipChanges: v.MembersChanged()})
+	case apiServerView:
+		w.updateAPIServer(h, p, v)
 	case leaderView:
 		for i, name := range electedComponents {
 			if name == p.Name {
-				w.noteLeader(i, h.Name, v.IsLeader())
+				w.setLeader(i, h.Name, v.IsLeader())
 			}
 		}
 	}
@@ -193,87 +193,87 @@ func (w *world) lookAtProcess(h *host, p *hardware.Process) {
 
 // memberIndexOfProcess returns the index in w.members for an etcd process on a machine. It prefers the same process,
 // then the same member ID, then an exited member, and returns -1 for a new member.
-func (w *world) memberAt(h *host, p *hardware.Process, id uint64) int {
+func (w *world) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
 	found, best := -1, 0
 	for i := range w.members {
-		m, fits := &w.members[i], 0
+		m, score := &w.members[i], 0
 		switch {
 		case m.machine != h.machine:
 		case m.process == p:
 			return i
-		case m.seat == id:
-			fits = 2
+		case m.memberID == id:
+			score = 2
 		case m.process == nil:
-			fits = 1
+			score = 1
 		}
-		if fits > best {
-			found, best = i, fits
+		if score > best {
+			found, best = i, score
 		}
 	}
 	return found
 }
 
 // updateMember records the current state of the etcd member at the given index. Index -1 adds a new member.
-func (w *world) noteMember(at int, now *member) {
-	if at < 0 {
-		w.members = append(w.members, *now)
+func (w *world) updateMember(index int, current *observedMember) {
+	if index < 0 {
+		w.members = append(w.members, *current)
 		w.chooseCluster()
-		w.etcdMoved()
+		w.touchEtcdLeader()
 		return
 	}
-	m := &w.members[at]
-	moved := m.Up != now.Up || m.Role != now.Role || m.Term != now.Term || m.id != now.id
-	if moved || m.changed != now.changed {
-		w.etcdMoved()
-	} else if m.Member != now.Member {
+	m := &w.members[index]
+	moved := m.Up != current.Up || m.Role != current.Role || m.Term != current.Term || m.clusterID != current.clusterID
+	if moved || m.membershipChanges != current.membershipChanges {
+		w.touchEtcdLeader()
+	} else if m.Member != current.Member {
 		w.changes.Touch(truth.EtcdState)
 	}
-	*m = *now
+	*m = *current
 	if moved {
 		w.chooseCluster()
-		w.lookAtServers()
+		w.refreshAPIServers()
 	}
 }
 
 // staleCheckAge is the age at which an API server's last etcd check is no longer trusted. A heuristic: longer than the
 // gap between checks when the kubelet probes every second and a check takes 2s.
-const staleCheck = 5 * time.Second
+const staleCheckAge = 5 * time.Second
 
 // updateAPIServer records whether an API server would answer /readyz with ok. It uses the server's own latest checks
 // or, if those are stale, what a new check would find.
-func (w *world) noteServer(h *host, p *hardware.Process, v readyView) {
+func (w *world) updateAPIServer(h *host, p *hardware.Process, v apiServerView) {
 	if v.EtcdCluster() != w.clusterID {
 		w.chooseCluster()
 	}
 	ready := v.Ready()
-	if w.cluster.kernel.Now().Sub(v.Checked()) > staleCheck {
-		ready = v.Started() && w.etcdAnswers(h)
+	if w.cluster.kernel.Now().Sub(v.Checked()) > staleCheckAge {
+		ready = v.Started() && w.canReadEtcd(h)
 	}
-	w.noteReady(h, ready && !p.Stopped() && !h.machine.Frozen())
-	w.noteExpired(h, v.Expired())
+	w.setReady(h, ready && !p.Stopped() && !h.machine.Frozen())
+	w.setCertExpired(h, v.Expired())
 }
 
 // setCertExpired records whether the serving certificate of a machine's API server has expired.
-func (w *world) noteExpired(h *host, expired bool) {
-	if h.expired != expired {
-		h.expired = expired
+func (w *world) setCertExpired(h *host, expired bool) {
+	if h.certExpired != expired {
+		h.certExpired = expired
 		w.changes.Touch(truth.Faults)
 	}
 }
 
 // refreshAPIServers reevaluates the readiness of all API servers after etcd members have changed roles.
-func (w *world) lookAtServers() {
-	for _, h := range w.cluster.core {
+func (w *world) refreshAPIServers() {
+	for _, h := range w.cluster.coreHosts {
 		for _, p := range h.machine.Processes() {
-			if v, ok := p.View().(readyView); ok {
-				w.noteServer(h, p, v)
+			if v, ok := p.View().(apiServerView); ok {
+				w.updateAPIServer(h, p, v)
 			}
 		}
 	}
 }
 
-func (w *world) noteReady(h *host, ready bool) {
-	now := truth.Ready{Machine: h.Name, Ready: ready}
+func (w *world) setReady(h *host, ready bool) {
+	now := truth.APIServerReadiness{Machine: h.Name, Ready: ready}
 	for i := range w.ready {
 		if w.ready[i].Machine == h.Name {
 			if w.ready[i] != now {
@@ -289,7 +289,7 @@ func (w *world) noteReady(h *host, ready bool) {
 }
 
 // setLeader updates the sorted list of machines on which a component believes that it is the leader.
-func (w *world) noteLeader(component int, machine string, leads bool) {
+func (w *world) setLeader(component int, machine string, leads bool) {
 	list := w.leaders[component]
 	at, there := slices.BinarySearch(list, machine)
 	switch {
@@ -305,63 +305,63 @@ func (w *world) noteLeader(component int, machine string, leads bool) {
 
 // followStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
 func (w *world) followStore() {
-	store := w.newest
+	store := w.newestStore
 	for i := range w.members {
 		m := &w.members[i]
-		if m.store == nil || m.store == store || m.id != w.clusterID || w.strays(m) {
+		if m.store == nil || m.store == store || m.clusterID != w.clusterID || w.hasDiverged(m) {
 			continue
 		}
-		if store == nil || m.store.Revision() > store.Revision() || !w.running(store) {
+		if store == nil || m.store.Revision() > store.Revision() || !w.isLiveStore(store) {
 			store = m.store
 		}
 	}
 	if store == nil {
 		return
 	}
-	if store != w.newest && w.newest != nil {
+	if store != w.newestStore && w.newestStore != nil {
 		switch {
-		case w.looked == 0 || w.erased: // a different or empty etcd cluster has replaced the observed one
-			w.forgotten, w.erased = w.forgotten+store.Lacks(w.newest), false
-			w.etcdMoved()
-			w.looked = 0
-		case !store.Continues(w.newest, w.looked):
-			w.looked = 0
+		case w.seenRevision == 0 || w.dataErased: // a different or empty etcd cluster has replaced the observed one
+			w.lostRevisions, w.dataErased = w.lostRevisions+store.MissingRevisions(w.newestStore), false
+			w.touchEtcdLeader()
+			w.seenRevision = 0
+		case !store.SharesHistory(w.newestStore, w.seenRevision):
+			w.seenRevision = 0
 		}
 	}
-	w.newest = store
-	if store.Revision() == w.looked {
+	w.newestStore = store
+	if store.Revision() == w.seenRevision {
 		return
 	}
-	complete := store.Since(w.looked, w.touch)
-	if !complete || w.looked == 0 {
+	complete := store.EachChangeSince(w.seenRevision, w.onKeyChanged)
+	if !complete || w.seenRevision == 0 {
 		for input := truth.Input(0); input <= truth.OtherObjects; input++ {
 			w.changes.Touch(input)
 		}
-		for _, p := range w.places {
-			p.list = nil
+		for _, p := range w.keyspaces {
+			p.cache = nil
 		}
 	}
-	w.looked = store.Revision()
+	w.seenRevision = store.Revision()
 }
 
 // onDiskLost records the loss of a machine's disk, and whether it held the last copy of etcd's data.
-func (w *world) diskLost(machine string) {
+func (w *world) onDiskLost(machine string) {
 	left := false
 	for i := range w.members {
 		m := &w.members[i]
-		m.erased = m.erased || m.Machine == machine
-		left = left || m.id == w.clusterID && !m.erased
+		m.diskLost = m.diskLost || m.Machine == machine
+		left = left || m.clusterID == w.clusterID && !m.diskLost
 	}
-	if !left && w.newest != nil {
-		w.erased = true
-		w.etcdMoved()
+	if !left && w.newestStore != nil {
+		w.dataErased = true
+		w.touchEtcdLeader()
 	}
 }
 
 // isLiveStore reports whether a store belongs to a running member of the observed etcd cluster.
-func (w *world) running(store *mvcc.Store) bool {
+func (w *world) isLiveStore(store *mvcc.Store) bool {
 	for i := range w.members {
-		if m := &w.members[i]; m.store == store && m.id == w.clusterID && !w.strays(m) {
+		if m := &w.members[i]; m.store == store && m.clusterID == w.clusterID && !w.hasDiverged(m) {
 			return true
 		}
 	}
@@ -370,21 +370,21 @@ func (w *world) running(store *mvcc.Store) bool {
 
 // hasDiverged reports whether a member has applied entries that its leader has not committed. This happens when a
 // member keeps its old data while the cluster is restored with the same IDs.
-func (w *world) strays(m *member) bool {
+func (w *world) hasDiverged(m *observedMember) bool {
 	return w.leader >= 0 && m.Applied > w.members[w.leader].Commit
 }
 
 // onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's input as changed.
-func (w *world) touch(kv *mvcc.KeyValue) {
-	for i, p := range w.places {
+func (w *world) onKeyChanged(kv *mvcc.KeyValue) {
+	for i, p := range w.keyspaces {
 		if !bytes.HasPrefix(kv.Key, p.prefix) {
 			continue
 		}
 		if i > 0 { // move the entry toward the front: Leases and pods change more than everything else combined
-			w.places[i-1], w.places[i] = p, w.places[i-1]
+			w.keyspaces[i-1], w.keyspaces[i] = p, w.keyspaces[i-1]
 		}
-		if p.list != nil && !p.list.note(kv) {
-			p.list = nil
+		if p.cache != nil && !p.cache.enqueue(kv) {
+			p.cache = nil
 		}
 		w.changes.Touch(p.input)
 		return
@@ -392,26 +392,26 @@ func (w *world) touch(kv *mvcc.KeyValue) {
 }
 
 // keyspaceOf returns the keyspace of a resource, creating it if necessary.
-func (w *world) place(res *api.Resource) *place {
-	for _, p := range w.places {
+func (w *world) keyspaceOf(res *api.Resource) *keyspace {
+	for _, p := range w.keyspaces {
 		if p.resource == res {
 			return p
 		}
 	}
-	p := &place{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects} // a custom resource added to the cluster
-	w.places = append(w.places, p)
+	p := &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects} // a custom resource added to the cluster
+	w.keyspaces = append(w.keyspaces, p)
 	return p
 }
 
 // checkOneLeaderPerTerm checks raft's guarantee that a cluster has at most one leader per term. Separate clusters can
 // share a cluster ID if they were created from the same data by a restore or --force-new-cluster. Their members then
 // either do not list each other or have the same member ID, and are not compared.
-func (w *world) oneLeaderATerm() error {
+func (w *world) checkOneLeaderPerTerm() error {
 	for i := range w.members {
 		for j := range w.members[:i] {
 			a, b := &w.members[i], &w.members[j]
-			if a.Role == "leader" && b.Role == "leader" && a.Term == b.Term && a.id == b.id && a.seat != b.seat &&
-				lists(a.view, b.seat) && lists(b.view, a.seat) {
+			if a.Role == "leader" && b.Role == "leader" && a.Term == b.Term && a.clusterID == b.clusterID && a.memberID != b.memberID &&
+				listsMember(a.view, b.memberID) && listsMember(b.view, a.memberID) {
 				return fmt.Errorf("%s and %s both lead etcd in term %d", a.Name, b.Name, a.Term)
 			}
 		}
@@ -482,4 +482,4 @@ func (k *lockKey) holder(w *world) string {
 }
 
 // APIReady returns the readiness of every API server.
-func (w *world) APIReady() []truth.Ready { return w.ready }
+func (w *world) APIReady() []truth.APIServerReadiness { return w.ready }

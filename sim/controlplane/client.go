@@ -49,16 +49,16 @@ type restClient struct {
 	address   string
 	release   *api.Release // release named in the User-Agent, or nil
 	limiter   *limiter     // client-side rate limiter; nil means unlimited
-	spares    *exchangeSpares
+	pool      *exchangePool
 }
 
 // exchangePool recycles finished exchanges. All clients of a simulation share it.
-type exchangeSpares struct {
-	started sim.Spares[exchange]
-	awaited sim.Spares[awaited]
+type exchangePool struct {
+	async    sim.FreeList[exchange]
+	blocking sim.FreeList[blockingExchange]
 }
 
-type exchangeSparesKey struct{}
+type exchangePoolKey struct{}
 
 // NewClient returns a client with its own connection, which is dialed on first use.
 func NewClient(p *hardware.Process, config ClientConfig) api.Client {
@@ -66,27 +66,27 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 	if !strings.Contains(address, ":") {
 		address += defaultPort
 	}
-	spares := p.Kernel().Memo(exchangeSparesKey{}, func() any { return new(exchangeSpares) })
+	pool := p.Kernel().Memo(exchangePoolKey{}, func() any { return new(exchangePool) })
 	_, version, _ := strings.Cut(config.UserAgent, "/")
 	release, err := api.ParseRelease(version) // some User-Agents have no version
 	old := err == nil && !release.HTTP2HealthCheck
 	transport := hardware.NewTransport(p, hardware.TransportConfig{NoPings: old})
-	p.Needs(transport.Silence)
+	p.AddDependency(transport.SilenceCause)
 	return &restClient{process: p, transport: transport, config: config, address: address, release: release,
-		spares: spares.(*exchangeSpares)}
+		pool: pool.(*exchangePool)}
 }
 
 // CloseConnections closes the connections of c, including for clients that share them. In-flight requests fail, and the
 // next request dials again.
 func CloseConnections(c api.Client) {
-	if rest := restOf(c); rest != nil {
+	if rest := unwrapRESTClient(c); rest != nil {
 		rest.transport.Close()
 	}
 }
 
 // unwrapRESTClient returns the restClient underlying c, or nil if c is a test fake.
-func restOf(c api.Client) *restClient {
-	if limited, ok := c.(*throttled); ok {
+func unwrapRESTClient(c api.Client) *restClient {
+	if limited, ok := c.(*throttledClient); ok {
 		c = limited.Client
 	}
 	rest, _ := c.(*restClient)
@@ -98,48 +98,48 @@ func (c *restClient) Scope() *sim.Scope { return c.process.Scope() }
 
 // Do sends a request and waits for the response.
 func (c *restClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
-	e := c.spares.awaited.Take()
+	e := c.pool.blocking.Get()
 	e.client = c
-	e.request = c.identify(r)
-	e.done = &e.answer
+	e.request = c.addCredentials(r)
+	e.done = &e.result
 	e.start()
-	resp, err := e.answer.Await(p, sim.Forever) // the request has its own deadline
+	resp, err := e.result.Await(p, sim.Forever) // the request has its own deadline
 	e.stop()
-	c.spares.awaited.Give(e)
+	c.pool.blocking.Put(e)
 	return resp, err
 }
 
 // Start sends a request asynchronously and calls done once with the result.
 func (c *restClient) Start(r *api.Request, done func(*api.Response, error)) {
-	e := c.spares.started.Take()
+	e := c.pool.async.Get()
 	e.client = c
-	e.request = c.identify(r)
+	e.request = c.addCredentials(r)
 	e.done = callback(done)
-	e.unknown = true
+	e.recyclable = true
 	e.start()
 }
 
 // Watch opens a watch.
 func (c *restClient) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.Cancel {
-	e := &exchange{client: c, request: c.identify(r), kernel: c.process.Kernel(), on: on,
+	e := &exchange{client: c, request: c.addCredentials(r), kernel: c.process.Kernel(), onEvent: on,
 		done: callback(func(_ *api.Response, err error) { ended(err) })}
 	e.send()
 	return e.stop
 }
 
-func (c *restClient) identify(r *api.Request) *api.Request {
+func (c *restClient) addCredentials(r *api.Request) *api.Request {
 	c.process.Kernel().Because(c.config.Cause)
 	if r.User == "" {
 		r.User = c.config.User
 		r.Groups = c.config.Groups
 		r.Token = c.config.Token
-		r.As = c.config.As
+		r.Impersonate = c.config.As
 	}
 	if r.UserAgent == "" {
 		r.UserAgent = c.config.UserAgent
 	}
-	r.Authority = c.config.Authority
-	r.Expires = c.config.Expires
+	r.TrustedCA = c.config.Authority
+	r.CertExpiry = c.config.Expires
 	r.Machine = c.process.Machine().Name
 	return r
 }
@@ -153,7 +153,7 @@ type resolver interface {
 type future struct{ sim.Future[*api.Response] }
 
 // Resolve hands the result directly to the waiting process. This is safe because it is the last step of an exchange.
-func (f *future) Resolve(resp *api.Response, err error) { f.Hand(resp, err) }
+func (f *future) Resolve(resp *api.Response, err error) { f.ResolveInline(resp, err) }
 
 type callback func(*api.Response, error)
 
@@ -162,22 +162,22 @@ func (fn callback) Resolve(resp *api.Response, err error) { fn(resp, err) }
 
 // exchange is one request and its retries. It also serves as the callback of its own deadline timer (see Run).
 type exchange struct {
-	client   *restClient
-	request  *api.Request
-	done     resolver    // receives the result; nil once the exchange has stopped
-	kernel   *sim.Kernel // kernel, on and sent are adjacent because every watch event uses them
-	on       func(api.WatchEvent)
-	sent     hardware.Exchange
-	deadline sim.Timer
-	retry    sim.Timer
-	attempts int32
-	unknown  bool // no caller holds a reference, so the exchange is recycled when it finishes
+	client     *restClient
+	request    *api.Request
+	done       resolver    // receives the result; nil once the exchange has stopped
+	kernel     *sim.Kernel // kernel, on and sent are adjacent because every watch event uses them
+	onEvent    func(api.WatchEvent)
+	sent       hardware.Exchange
+	deadline   sim.Timer
+	retry      sim.Timer
+	attempts   int32
+	recyclable bool // no caller holds a reference, so the exchange is recycled when it finishes
 }
 
 // blockingExchange is an exchange whose result a process waits for.
-type awaited struct {
+type blockingExchange struct {
 	exchange
-	answer future
+	result future
 }
 
 // start sends the request as soon as the rate limiter allows.
@@ -192,7 +192,7 @@ func (e *exchange) start() {
 // throttle takes a token from the rate limiter and returns how long the request must wait. Watches are never throttled
 // (rest/request.go Watch).
 func (e *exchange) throttle() time.Duration {
-	if e.client.limiter == nil || e.on != nil || e.request.SendInitialEvents {
+	if e.client.limiter == nil || e.onEvent != nil || e.request.SendInitialEvents {
 		return 0
 	}
 	return e.client.limiter.take(e.request)
@@ -201,14 +201,14 @@ func (e *exchange) throttle() time.Duration {
 // begin sends the first attempt. The timeout starts now, so time spent throttled does not count against it
 // (rest/request.go request).
 func (e *exchange) begin() {
-	if within := e.request.Within; within > 0 {
+	if within := e.request.Timeout; within > 0 {
 		e.deadline = e.client.Scope().AfterRun(within, "client time-out", e)
 	}
 	e.send()
 }
 
 // resend retries the request as soon as the rate limiter allows (rest/with_retry.go Before).
-func (e *exchange) again() {
+func (e *exchange) resend() {
 	if wait := e.throttle(); wait > 0 {
 		e.retry = e.client.Scope().After(wait, throttling, e.send)
 		return
@@ -220,7 +220,7 @@ func (e *exchange) send() { e.client.transport.Begin(&e.sent, e.client.address, 
 
 // Message handles a watch event.
 func (e *exchange) Message(msg any) {
-	if on := e.on; on != nil {
+	if on := e.onEvent; on != nil {
 		event := msg.(*api.WatchEvent)
 		e.kernel.Because(event.Cause)
 		on(*event)
@@ -231,11 +231,11 @@ func (e *exchange) Message(msg any) {
 func (e *exchange) Ended(answer any, err error) {
 	if wait, again := e.retryAfter(err); again {
 		e.attempts++
-		e.retry = e.client.Scope().After(wait, "retry", e.again)
+		e.retry = e.client.Scope().After(wait, "retry", e.resend)
 		return
 	}
 	if err != nil {
-		e.finish(nil, e.explain(err))
+		e.finish(nil, e.wrapError(err))
 		return
 	}
 	resp, _ := answer.(*api.Response)
@@ -246,8 +246,8 @@ func (e *exchange) Ended(answer any, err error) {
 func (e *exchange) finish(resp *api.Response, err error) {
 	done := e.done
 	e.stop()
-	if e.unknown {
-		e.client.spares.started.Give(e)
+	if e.recyclable {
+		e.client.pool.async.Put(e)
 	}
 	if done != nil {
 		done.Resolve(resp, err)
@@ -276,27 +276,27 @@ func (e *exchange) retryAfter(err error) (wait time.Duration, again bool) {
 
 // Run fails the request with a timeout. It is called when the deadline expires.
 func (e *exchange) Run() {
-	e.client.process.Kernel().Because(e.sent.Silence())
-	e.finish(nil, e.explain(sim.ErrTimeout))
+	e.client.process.Kernel().Because(e.sent.SilenceCause())
+	e.finish(nil, e.wrapError(sim.ErrTimeout))
 }
 
 func (e *exchange) stop() {
-	e.done, e.on = nil, nil
+	e.done, e.onEvent = nil, nil
 	e.deadline.Stop()
 	e.retry.Stop()
 	e.sent.Cancel()
 }
 
 // wrapError adds the request URL to a transport error, as net/http does. API status errors are returned unchanged.
-func (e *exchange) explain(err error) error {
-	if saidByServer(err) {
+func (e *exchange) wrapError(err error) error {
+	if isStatusError(err) {
 		return err
 	}
 	return &requestError{request: e.request, server: e.client.config.Server, err: err}
 }
 
 // isStatusError reports whether err is a response from the server rather than a transport error.
-func saidByServer(err error) bool {
+func isStatusError(err error) bool {
 	var status apierrors.APIStatus
 	return errors.As(err, &status)
 }

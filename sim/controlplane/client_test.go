@@ -17,7 +17,7 @@ import (
 )
 
 // clientFixture is a test setup with a client on worker-1 and a stub server on cp-1.
-type clientBench struct {
+type clientFixture struct {
 	t      *testing.T
 	k      *sim.Kernel
 	dc     *hardware.Datacenter
@@ -26,10 +26,10 @@ type clientBench struct {
 	calls  int
 }
 
-func newClientBench(t *testing.T, answer func(b *clientBench, call *hardware.Call)) *clientBench {
+func newClientFixture(t *testing.T, answer func(b *clientFixture, call *hardware.Call)) *clientFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	b := &clientBench{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})}
+	b := &clientFixture{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})}
 	for _, name := range []string{"cp-1", "worker-1"} {
 		b.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
@@ -50,20 +50,20 @@ func newClientBench(t *testing.T, answer func(b *clientBench, call *hardware.Cal
 	return b
 }
 
-func (b *clientBench) run(d time.Duration) {
+func (b *clientFixture) run(d time.Duration) {
 	b.t.Helper()
 	require.NoError(b.t, b.k.RunUntil(b.k.Now().Add(d)))
 }
 
-type outcome struct {
-	done bool
-	err  error
-	at   time.Duration
+type requestResult struct {
+	done    bool
+	err     error
+	elapsed time.Duration
 }
 
-func (b *clientBench) start(r *api.Request) *outcome {
-	o, began := &outcome{}, b.k.Now()
-	b.client.Start(r, func(_ *api.Response, err error) { *o = outcome{true, err, b.k.Now().Sub(began)} })
+func (b *clientFixture) start(r *api.Request) *requestResult {
+	o, began := &requestResult{}, b.k.Now()
+	b.client.Start(r, func(_ *api.Response, err error) { *o = requestResult{true, err, b.k.Now().Sub(began)} })
 	return o
 }
 
@@ -71,8 +71,8 @@ func getPod() *api.Request {
 	return &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default", Name: "web-1"}
 }
 
-func TestClientNamesItsUserAndProgram(t *testing.T) {
-	b := newClientBench(t, func(b *clientBench, call *hardware.Call) {
+func TestClientSendsUserAndUserAgent(t *testing.T) {
+	b := newClientFixture(t, func(b *clientFixture, call *hardware.Call) {
 		r := call.Request.(*api.Request)
 		assert.Equal(b.t, "system:node:worker-1", r.User)
 		assert.Equal(b.t, "kubelet/v1.36.0", r.UserAgent)
@@ -84,8 +84,8 @@ func TestClientNamesItsUserAndProgram(t *testing.T) {
 	require.NoError(t, o.err)
 }
 
-func TestRefusedRequestSaysWhichURLMetWhat(t *testing.T) {
-	b := newClientBench(t, nil)
+func TestConnectionRefusedErrorIncludesURL(t *testing.T) {
+	b := newClientFixture(t, nil)
 	o := b.start(getPod())
 	b.run(time.Second)
 	require.ErrorIs(t, o.err, hardware.ErrRefused)
@@ -93,29 +93,29 @@ func TestRefusedRequestSaysWhichURLMetWhat(t *testing.T) {
 		`:6443: connect: connection refused`, o.err.Error())
 }
 
-func TestRequestEndsAtTheClientsOwnDeadline(t *testing.T) {
-	b := newClientBench(t, func(*clientBench, *hardware.Call) {})
+func TestRequestFailsAtClientTimeout(t *testing.T) {
+	b := newClientFixture(t, func(*clientFixture, *hardware.Call) {})
 	r := getPod()
-	r.Within = 10 * time.Second
+	r.Timeout = 10 * time.Second
 	o := b.start(r)
 	b.run(time.Minute)
 	require.ErrorIs(t, o.err, sim.ErrTimeout)
-	assert.Equal(t, 10*time.Second, o.at)
+	assert.Equal(t, 10*time.Second, o.elapsed)
 }
 
-func TestAnswerWithRetryAfterIsAskedForTenTimes(t *testing.T) {
-	b := newClientBench(t, func(_ *clientBench, call *hardware.Call) {
+func TestResponseWithRetryAfterIsRetriedTenTimes(t *testing.T) {
+	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewTooManyRequests("storage is (re)initializing", 2))
 	})
 	o := b.start(&api.Request{Verb: api.Create, Resource: api.Pods, Namespace: "default", Object: &corev1.Pod{}})
 	b.run(time.Minute)
 	require.True(t, apierrors.IsTooManyRequests(o.err))
 	assert.Equal(t, 11, b.calls)
-	assert.InDelta(t, 20, o.at.Seconds(), 0.1)
+	assert.InDelta(t, 20, o.elapsed.Seconds(), 0.1)
 }
 
-func TestRefusalWithoutRetryAfterIsFinal(t *testing.T) {
-	b := newClientBench(t, func(_ *clientBench, call *hardware.Call) {
+func TestRejectionWithoutRetryAfterIsNotRetried(t *testing.T) {
+	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0))
 	})
 	o := b.start(getPod())
@@ -124,8 +124,8 @@ func TestRefusalWithoutRetryAfterIsFinal(t *testing.T) {
 	assert.Equal(t, 1, b.calls)
 }
 
-func TestOnlyReadsAreSentAgainAfterABrokenConnection(t *testing.T) {
-	b := newClientBench(t, func(*clientBench, *hardware.Call) {})
+func TestOnlyReadsAreRetriedAfterBrokenConnection(t *testing.T) {
+	b := newClientFixture(t, func(*clientFixture, *hardware.Call) {})
 	read := b.start(getPod())
 	write := b.start(&api.Request{Verb: api.Update, Resource: api.Pods, Namespace: "default", Name: "web-1",
 		Object: &corev1.Pod{}})
@@ -140,7 +140,7 @@ func TestOnlyReadsAreSentAgainAfterABrokenConnection(t *testing.T) {
 
 func TestWatchDeliversEventsWithTheirCauseAndEndsOnce(t *testing.T) {
 	var stream *hardware.Call
-	b := newClientBench(t, func(_ *clientBench, call *hardware.Call) { stream = call })
+	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) { stream = call })
 	var causes []sim.EventID
 	ended := 0
 	var err error
@@ -157,8 +157,8 @@ func TestWatchDeliversEventsWithTheirCauseAndEndsOnce(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-func TestStatusErrorsReachTheCallerAsTheyAre(t *testing.T) {
-	b := newClientBench(t, func(_ *clientBench, call *hardware.Call) {
+func TestStatusErrorsAreReturnedUnwrapped(t *testing.T) {
+	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Fail(apierrors.NewNotFound(api.Pods.GroupResource(), "web-1"))
 	})
 	o := b.start(getPod())
@@ -169,13 +169,13 @@ func TestStatusErrorsReachTheCallerAsTheyAre(t *testing.T) {
 	assert.Equal(t, `pods "web-1" not found`, o.err.Error())
 }
 
-func TestAnsweredRequestsLeaveTheirMemoryToLaterOnes(t *testing.T) {
+func TestCompletedRequestsAreRecycled(t *testing.T) {
 	answer := &api.Response{}
-	b := newClientBench(t, func(_ *clientBench, call *hardware.Call) {
+	b := newClientFixture(t, func(_ *clientFixture, call *hardware.Call) {
 		call.Reply(answer)
 		call.Release()
 	})
-	r := &api.Request{Verb: api.Get, Resource: api.Pods, Name: "web", Within: time.Second}
+	r := &api.Request{Verb: api.Get, Resource: api.Pods, Name: "web", Timeout: time.Second}
 	done := func(*api.Response, error) {}
 	allocations := testing.AllocsPerRun(100, func() {
 		b.client.Start(r, done)

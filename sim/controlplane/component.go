@@ -54,25 +54,25 @@ func (f *Flags) Parse(argv []string) error {
 		switch name, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "="); {
 		case f.Lookup(name) != nil:
 		case slices.Contains(f.accepted, name):
-			f.Var(ignored{}, name, "")
+			f.Var(ignoredValue{}, name, "")
 		case slices.Contains(f.switches, name):
-			f.VarPF(ignored{}, name, "", "").NoOptDefVal = "true"
+			f.VarPF(ignoredValue{}, name, "", "").NoOptDefVal = "true"
 		}
 	}
 	return f.FlagSet.Parse(argv)
 }
 
 // ignoredValue is the pflag.Value of a flag that has no effect. It accepts any string.
-type ignored struct{}
+type ignoredValue struct{}
 
-func (ignored) String() string   { return "" }
-func (ignored) Set(string) error { return nil }
-func (ignored) Type() string     { return "string" }
+func (ignoredValue) String() string   { return "" }
+func (ignoredValue) Set(string) error { return nil }
+func (ignoredValue) Type() string     { return "string" }
 
 // Names returns the sorted names of the modeled flags and of the flags that are accepted but ignored.
 func (f *Flags) Names() (modelled, accepted []string) {
 	f.VisitAll(func(flag *pflag.Flag) {
-		if _, is := flag.Value.(ignored); !is {
+		if _, is := flag.Value.(ignoredValue); !is {
 			modelled = append(modelled, flag.Name)
 		}
 	})
@@ -88,10 +88,10 @@ func (f *Flags) Check(check func() error, flags ...string) {
 }
 
 // Problems runs the registered checks and calls report with each error and the flags that may have caused it.
-func (f *Flags) Problems(tell func(err error, flags []string)) {
+func (f *Flags) Problems(report func(err error, flags []string)) {
 	for _, c := range f.checks {
 		if err := c.check(); err != nil {
-			tell(err, c.flags)
+			report(err, c.flags)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func AddLeaderElectionFlags(f *Flags, release *api.Release, component string, c 
 type Health struct {
 	check   func() error
 	serving bool
-	held    []*hardware.Call
+	pending []*hardware.Call
 }
 
 // ListenHealth opens the health port. Requests are held until Serve is called, because the real components listen
@@ -151,10 +151,10 @@ func (h *Health) Listen(p *hardware.Process, port int) {
 	}
 	_, err := p.Serve(port, func(call *hardware.Call) {
 		if h.serving {
-			h.answer(call)
+			h.respond(call)
 			return
 		}
-		h.held = append(h.held, call)
+		h.pending = append(h.pending, call)
 	})
 	if err != nil {
 		p.Exit(1, "failed to create listener: "+err.Error())
@@ -164,13 +164,13 @@ func (h *Health) Listen(p *hardware.Process, port int) {
 // Serve starts responding to requests, including those received since ListenHealth.
 func (h *Health) Serve() {
 	h.serving = true
-	for _, call := range h.held {
-		h.answer(call)
+	for _, call := range h.pending {
+		h.respond(call)
 	}
-	h.held = nil
+	h.pending = nil
 }
 
-func (h *Health) answer(call *hardware.Call) {
+func (h *Health) respond(call *hardware.Call) {
 	request, ok := call.Request.(*api.Request)
 	if !ok {
 		call.Fail(hardware.ErrClosed)
@@ -204,10 +204,10 @@ func LookUpAuthentication(p *sim.Proc, client api.Client) error {
 
 // WaitForAPIServer polls /healthz every second until it returns 200. If that takes longer than timeout, it returns the
 // last error (controller-manager/app/helper.go, v0.36).
-func WaitForAPIServer(p *sim.Proc, client api.Client, within time.Duration) error {
-	deadline := p.Now().Add(within)
+func WaitForAPIServer(p *sim.Proc, client api.Client, timeout time.Duration) error {
+	deadline := p.Now().Add(timeout)
 	for {
-		answer, err := client.Do(p, &api.Request{Verb: api.Get, Path: "/healthz", Within: within})
+		answer, err := client.Do(p, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: timeout})
 		if err == nil && answer.Status != 200 && answer.Status != 0 {
 			err = errors.New("APIServer isn't healthy: " + answer.Body)
 		}

@@ -90,14 +90,14 @@ type LeaderElector struct {
 	lock     resourceLock
 	random   *sim.Stream
 
-	leading    bool
-	observed   LeaderElectionRecord // the record most recently read or written
-	observedAt sim.Time             // local time when that record was first seen; its own timestamps are never compared
-	read       lockState            // the lock state most recently read
-	seenBy     sim.EventID          // trace event of the write that produced the observed record
-	renewed    sim.EventID          // trace event of this elector's last successful write
-	waitedFor  LeaderElectionRecord
-	standby    standby
+	leading        bool
+	observed       LeaderElectionRecord // the record most recently read or written
+	observedAt     sim.Time             // local time when that record was first seen; its own timestamps are never compared
+	lastRead       lockState            // the lock state most recently read
+	observedWrite  sim.EventID          // trace event of the write that produced the observed record
+	lastRenewal    sim.EventID          // trace event of this elector's last successful write
+	previousRecord LeaderElectionRecord
+	standby        standby
 }
 
 // NewLeaderElector returns an elector for process p. It returns client-go's error if the durations are inconsistent or
@@ -109,7 +109,7 @@ func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElect
 	random := p.Scope().Rand(p.Machine().Name + "/" + p.Name + "/leader-election")
 	identity := cmp.Or(config.Identity, p.Machine().Name+"_"+api.NewUUID(random))
 	elector := &LeaderElector{Identity: identity, config: config, process: p, kernel: p.Kernel(),
-		random: random, recorder: NewRecorder(client, cmp.Or(config.Reporter, config.Name)).On("", p.Machine().Clock().Now),
+		random: random, recorder: NewRecorder(client, cmp.Or(config.Reporter, config.Name)).WithHost("", p.Machine().Clock().Now),
 		observedAt: never, standby: standby{kernel: p.Kernel()}}
 	lock, err := newResourceLock(client, &config, identity)
 	elector.lock = lock
@@ -139,7 +139,7 @@ func (le *LeaderElector) Check() error {
 // lock for RenewDeadline. The caller is responsible for stopping what started began.
 func (le *LeaderElector) Run(p *sim.Proc, started func(p *sim.Proc)) {
 	le.acquire(p)
-	le.lead(true)
+	le.setLeading(true)
 	p.Scope().Go("leading", started)
 	le.renew(p)
 }
@@ -151,14 +151,14 @@ func (le *LeaderElector) Stop(exit func()) {
 		exit()
 		return
 	}
-	le.lead(false)
+	le.setLeading(false)
 	le.process.Go("release lock", func(p *sim.Proc) {
 		le.Release(p)
 		exit()
 	})
 }
 
-func (le *LeaderElector) lead(leading bool) {
+func (le *LeaderElector) setLeading(leading bool) {
 	if le.leading != leading {
 		le.leading = leading
 		le.process.Changed()
@@ -167,14 +167,14 @@ func (le *LeaderElector) lead(leading bool) {
 
 func (le *LeaderElector) acquire(p *sim.Proc) {
 	for began := p.Now(); !le.tryAcquireOrRenew(p, sim.Forever) && !le.kernel.Broken("lock"); began = p.Now() {
-		le.untilNextLook(p, began)
+		le.waitForNextPoll(p, began)
 	}
 	le.becameLeader()
 }
 
 func (le *LeaderElector) renew(p *sim.Proc) {
-	if le.config.ElectionTimeouts == api.Unlimited {
-		for le.poll(p) {
+	if le.config.ElectionTimeouts == api.NoLockTimeout {
+		for le.renewOnceLegacy(p) {
 		}
 	} else {
 		for le.renewOnce(p) || le.kernel.Broken("renew deadline") {
@@ -214,7 +214,7 @@ func (le *LeaderElector) renewOnce(p *sim.Proc) bool {
 // renewOnceLegacy is renewOnce as implemented in client-go v8 (Kubernetes v1.11). It waits before the first attempt,
 // attempts have no timeout, ticks during an attempt are dropped, and a final attempt is made at the deadline
 // (apimachinery wait.Poll).
-func (le *LeaderElector) poll(p *sim.Proc) bool {
+func (le *LeaderElector) renewOnceLegacy(p *sim.Proc) bool {
 	start := p.Now()
 	for {
 		passed := p.Now().Sub(start)
@@ -231,19 +231,19 @@ func (le *LeaderElector) poll(p *sim.Proc) bool {
 
 // tryAcquireOrRenew makes one attempt to acquire or renew the lock and reports whether it succeeded. If timeout is
 // sim.Forever, only the per-request timeout applies.
-func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, within time.Duration) bool {
+func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) bool {
 	start := p.Now()
-	limit := le.limit(start, within)
+	limit := le.limit(start, timeout)
 	record := LeaderElectionRecord{HolderIdentity: le.Identity, LeaseDuration: le.config.LeaseDuration,
 		RenewTime: le.clock(), AcquireTime: le.clock()}
 
 	if le.config.RenewFastPath && le.IsLeader() && le.leaseValid(start) {
 		record.AcquireTime, record.Transitions = le.observed.AcquireTime, le.observed.Transitions
 		if le.lock.update(p, record, limit) == nil {
-			le.wrote(record)
+			le.observeOwnWrite(record)
 			return true
 		}
-		le.process.Failed()
+		le.process.RecordFailure()
 	}
 
 	old, err := le.lock.get(p, limit)
@@ -251,52 +251,52 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, within time.Duration) bo
 		if le.lock.create(p, record, limit) != nil {
 			return false
 		}
-		le.waitedFor = LeaderElectionRecord{}
-		le.wrote(record)
+		le.previousRecord = LeaderElectionRecord{}
+		le.observeOwnWrite(record)
 		return true
 	}
 	if err != nil {
 		if le.IsLeader() {
-			le.process.Failed()
+			le.process.RecordFailure()
 		}
 		return false
 	}
-	if !old.same(&le.read) {
+	if !old.equal(&le.lastRead) {
 		le.observe(old.record)
-		le.standby.saw(le, &old)
-		le.read, le.seenBy = old, old.written
+		le.standby.observeChange(le, &old)
+		le.lastRead, le.observedWrite = old, old.writeEvent
 	}
-	held := old.record.HolderIdentity != "" || !le.config.FreeLocks
+	held := old.record.HolderIdentity != "" || !le.config.AcquiresUnheldLocks
 	if held && (le.leaseValid(start) || le.kernel.Broken("lease expiry")) && !le.IsLeader() {
 		return false
 	}
-	le.waitedFor = old.record
+	le.previousRecord = old.record
 	if le.IsLeader() {
 		record.AcquireTime, record.Transitions = old.record.AcquireTime, old.record.Transitions
 	} else {
 		record.Transitions = old.record.Transitions + 1
-		le.explainTakeover(old.record)
+		le.setTakeoverCause(old.record)
 	}
 	if le.lock.update(p, record, limit) != nil {
 		return false
 	}
-	le.wrote(record)
+	le.observeOwnWrite(record)
 	return true
 }
 
 // limit returns the time limits for the requests of an attempt that began at start: the per-request timeout of the
 // lock's client, and the deadline of the attempt.
 func (le *LeaderElector) limit(start sim.Time, within time.Duration) requestLimit {
-	l := requestLimit{each: sim.Forever, end: never}
+	l := requestLimit{timeout: sim.Forever, deadline: never}
 	switch le.config.ElectionTimeouts {
-	case api.Deadline:
-		l.each = le.config.RenewDeadline
-	case api.HalfDeadline:
-		l.each = max(le.config.RenewDeadline/2, time.Second)
+	case api.RenewDeadlineTimeout:
+		l.timeout = le.config.RenewDeadline
+	case api.HalfRenewDeadlineTimeout:
+		l.timeout = max(le.config.RenewDeadline/2, time.Second)
 	}
-	l.each = cmp.Or(le.config.RequestTimeout, l.each)
+	l.timeout = cmp.Or(le.config.RequestTimeout, l.timeout)
 	if within >= 0 {
-		l.end = start.Add(within)
+		l.deadline = start.Add(within)
 	}
 	return l
 }
@@ -306,14 +306,14 @@ func (le *LeaderElector) observe(record LeaderElectionRecord) {
 	le.observed, le.observedAt = record, le.kernel.Now()
 }
 
-func (le *LeaderElector) wrote(record LeaderElectionRecord) {
+func (le *LeaderElector) observeOwnWrite(record LeaderElectionRecord) {
 	le.observe(record)
-	le.renewed = le.lock.lastWrite()
+	le.lastRenewal = le.lock.lastWrite()
 }
 
 func (le *LeaderElector) leaseValid(now sim.Time) bool {
 	duration := le.config.LeaseDuration
-	if le.config.LockTellsDuration {
+	if le.config.UsesRecordedLeaseDuration {
 		duration = le.observed.LeaseDuration
 	}
 	return le.observedAt.Add(duration) > now
@@ -346,58 +346,58 @@ func (le *LeaderElector) Release(p *sim.Proc) bool {
 			le.observe(record)
 			return true
 		}
-		if !le.config.ReleaseTriesAgain || !apierrors.IsConflict(err) {
+		if !le.config.ReleaseRetries || !apierrors.IsConflict(err) {
 			return false
 		}
 	}
 }
 
-func (le *LeaderElector) object() string {
-	return le.lock.objects()[0].of.Singular + "/" + le.config.Namespace + "/" + le.config.Name
+func (le *LeaderElector) lockObjectName() string {
+	return le.lock.objects()[0].resource.Singular + "/" + le.config.Namespace + "/" + le.config.Name
 }
 
 // missedRenewalCause returns the trace event that may have kept the candidate on machine from renewing the lock since
 // the given renewal, or 0.
-func (le *LeaderElector) silence(machine string, renewal sim.EventID) sim.EventID {
+func (le *LeaderElector) missedRenewalCause(machine string, renewal sim.EventID) sim.EventID {
 	m := le.process.Machine().Datacenter().Machine(machine)
 	if m == nil || renewal == 0 {
 		return 0
 	}
-	return m.Absent(le.process.Name, le.kernel.Trace().Event(renewal).T)
+	return m.DowntimeCause(le.process.Name, le.kernel.Trace().Event(renewal).T)
 }
 
 // setTakeoverCause attributes the write that takes over the lock to the event that kept the previous holder from
 // renewing it.
-func (le *LeaderElector) explainTakeover(old LeaderElectionRecord) {
+func (le *LeaderElector) setTakeoverCause(old LeaderElectionRecord) {
 	if old.HolderIdentity != "" {
-		le.kernel.Because(cmp.Or(le.silence(machineOf(old.HolderIdentity), le.seenBy), le.seenBy))
+		le.kernel.Because(cmp.Or(le.missedRenewalCause(machineOf(old.HolderIdentity), le.observedWrite), le.observedWrite))
 	} else {
-		le.kernel.Because(le.seenBy)
+		le.kernel.Because(le.observedWrite)
 	}
 }
 
 func (le *LeaderElector) becameLeader() {
-	le.kernel.Because(le.renewed)
+	le.kernel.Because(le.lastRenewal)
 	event := sim.Event{Level: sim.Story, Related: "machine/" + le.process.Machine().Name}
-	old := le.waitedFor
+	old := le.previousRecord
 	event.Name = machineOf(old.HolderIdentity)
 	switch {
 	case old.HolderIdentity == "" && old.AcquireTime.IsZero():
-		event.How, event.Since = "Acquired", le.seenBy
+		event.How, event.Since = "Acquired", le.observedWrite
 	case old.HolderIdentity == "":
-		event.How, event.Since = "Released", le.seenBy
+		event.How, event.Since = "Released", le.observedWrite
 	case old.HolderIdentity == le.Identity:
 		event.How = "Again"
 	default:
-		event.How, event.Since = "Expired", le.seenBy
+		event.How, event.Since = "Expired", le.observedWrite
 		event.Wait, event.Setting = old.LeaseDuration, "leaseDurationSeconds"
 	}
 	le.record("became leader", event)
 }
 
 func (le *LeaderElector) stoppedLeading() {
-	since := le.renewed
-	le.kernel.Because(le.silence(le.process.Machine().Name, since))
+	since := le.lastRenewal
+	le.kernel.Because(le.missedRenewalCause(le.process.Machine().Name, since))
 	event := sim.Event{Level: sim.Story, Since: since, Wait: le.config.RenewDeadline, Setting: "renewDeadline",
 		Related: "machine/" + le.process.Machine().Name, Details: sim.Details{How: "NotRenewed"}}
 	if other := le.Leader(); other != "" && !le.IsLeader() {
@@ -416,14 +416,14 @@ func machineOf(identity string) string {
 // record writes a LeaderElection Event for each of the lock's objects and emits the trace event (client-go resourcelock
 // RecordEvent).
 func (le *LeaderElector) record(what string, event sim.Event) {
-	event.Object = le.object()
+	event.Object = le.lockObjectName()
 	if le.config.NoEvents {
 		event.Reason, event.Message = "LeaderElection", le.Identity+" "+what
 		le.kernel.Because(le.process.Scope().Emit(event))
 		return
 	}
 	for i, lock := range le.lock.objects() {
-		e := Event{Resource: lock.of, Object: lock.object(), Reason: "LeaderElection", Message: le.Identity + " " + what}
+		e := Event{Resource: lock.resource, Object: lock.object(), Reason: "LeaderElection", Message: le.Identity + " " + what}
 		if i == 0 {
 			e.Trace = event
 			le.kernel.Because(le.recorder.Record(e))

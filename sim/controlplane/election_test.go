@@ -15,30 +15,30 @@ import (
 )
 
 // electionFixture is a test setup with a fake API server and candidates that compete for one lock.
-type contest struct {
+type electionFixture struct {
 	t      *testing.T
 	kernel *sim.Kernel
 	server *fakeapi.Server
 	dc     *hardware.Datacenter
 	config LeaderElectionConfig
 
-	release bool // candidates release the lock on SIGTERM
+	releaseOnTerm bool // candidates release the lock on SIGTERM
 }
 
-func newContest(t *testing.T, seed uint64) *contest {
+func newElectionFixture(t *testing.T, seed uint64) *electionFixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	return &contest{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}),
+	return &electionFixture{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}),
 		config: DefaultLeaderElection("kube-controller-manager", api.ReleaseOf(api.DefaultMinor))}
 }
 
-func (c *contest) join(name string) *hardware.Process {
+func (c *electionFixture) startCandidate(name string) *hardware.Process {
 	m := c.dc.Machine(name)
 	if m == nil {
 		m = c.dc.AddMachine(hardware.MachineSpec{Name: name})
 		m.PowerOn()
 	}
-	config, release := c.config, c.release
+	config, release := c.config, c.releaseOnTerm
 	return m.Start("kube-controller-manager", func(p *hardware.Process) {
 		elector, err := NewLeaderElector(p, c.server.Client(p.Scope()), config)
 		require.NoError(c.t, err)
@@ -57,14 +57,14 @@ func (c *contest) join(name string) *hardware.Process {
 	})
 }
 
-func (c *contest) lease() *coordinationv1.LeaseSpec {
+func (c *electionFixture) lease() *coordinationv1.LeaseSpec {
 	if lease, ok := c.server.Get(api.Leases, "kube-system", "kube-controller-manager").(*coordinationv1.Lease); ok {
 		return &lease.Spec
 	}
 	return &coordinationv1.LeaseSpec{}
 }
 
-func (c *contest) holder() string {
+func (c *electionFixture) holder() string {
 	if holder := c.lease().HolderIdentity; holder != nil && *holder != "" {
 		return (*holder)[:4]
 	}
@@ -72,16 +72,18 @@ func (c *contest) holder() string {
 }
 
 // lastRenewTime returns the Lease's renewTime as simulation time. It assumes that no machine's clock is skewed.
-func (c *contest) renewed() sim.Time {
+func (c *electionFixture) lastRenewTime() sim.Time {
 	return sim.Time(c.lease().RenewTime.Sub(c.kernel.Wall(0)))
 }
 
-func (c *contest) at(d time.Duration) { require.NoError(c.t, c.kernel.RunUntil(sim.Time(d))) }
+func (c *electionFixture) advanceTo(d time.Duration) {
+	require.NoError(c.t, c.kernel.RunUntil(sim.Time(d)))
+}
 
 // runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time.
-func (c *contest) runUntil(cond func() bool) time.Duration {
+func (c *electionFixture) runUntil(cond func() bool) time.Duration {
 	for !cond() {
-		c.at(c.kernel.Now().Duration() + 10*time.Millisecond)
+		c.advanceTo(c.kernel.Now().Duration() + 10*time.Millisecond)
 		require.Less(c.t, c.kernel.Now().Duration(), time.Hour)
 	}
 	return c.kernel.Now().Duration()
@@ -89,20 +91,20 @@ func (c *contest) runUntil(cond func() bool) time.Duration {
 
 // Measured on a real cluster: a controller manager that starts while the lock names a dead holder waits 15.5s to 17.9s,
 // regardless of the record's age.
-func TestRestartedHolderIsAStrangerToItsOwnLease(t *testing.T) {
-	c := newContest(t, 1)
-	c.join("cp-1").Signal(hardware.SIGKILL)
-	c.at(time.Second)
-	first := c.join("cp-1")
-	c.at(10 * time.Second)
+func TestRestartedHolderWaitsForItsOldLeaseToExpire(t *testing.T) {
+	c := newElectionFixture(t, 1)
+	c.startCandidate("cp-1").Signal(hardware.SIGKILL)
+	c.advanceTo(time.Second)
+	first := c.startCandidate("cp-1")
+	c.advanceTo(10 * time.Second)
 	first.Signal(hardware.SIGKILL)
-	c.at(10 * time.Minute)
-	c.join("cp-1")
+	c.advanceTo(10 * time.Minute)
+	c.startCandidate("cp-1")
 	var again bool
 	c.kernel.Observe(func(e sim.Event) { again = again || e.Reason == "LeaderElection" })
 	start := c.kernel.Now().Duration()
 	for !again {
-		c.at(c.kernel.Now().Duration() + 10*time.Millisecond)
+		c.advanceTo(c.kernel.Now().Duration() + 10*time.Millisecond)
 	}
 	took := c.kernel.Now().Duration() - start
 	assert.True(t, took >= 15*time.Second && took <= 20*time.Second, "%s", took)
@@ -110,9 +112,9 @@ func TestRestartedHolderIsAStrangerToItsOwnLease(t *testing.T) {
 
 func TestLeaseHolderExitsWhenRenewalsTimeOut(t *testing.T) {
 	for _, how := range []string{"hang", "refuse"} {
-		c := newContest(t, 3)
-		p := c.join("cp-1")
-		c.at(20 * time.Second)
+		c := newElectionFixture(t, 3)
+		p := c.startCandidate("cp-1")
+		c.advanceTo(20 * time.Second)
 		var exited time.Duration
 		p.Wait(c.kernel.Root(), func(s hardware.ExitStatus) {
 			exited = c.kernel.Now().Duration()
@@ -123,15 +125,15 @@ func TestLeaseHolderExitsWhenRenewalsTimeOut(t *testing.T) {
 		} else {
 			c.server.Fail = func(*api.Request) error { return hardware.ErrRefused }
 		}
-		c.at(60 * time.Second)
+		c.advanceTo(60 * time.Second)
 		took := exited - 20*time.Second
 		assert.True(t, took >= 10*time.Second && took <= 12100*time.Millisecond, "%s: %s", how, took)
 	}
 }
 
-func TestAtMostOneHolderUnderEveryLock(t *testing.T) {
+func TestEveryLockTypeElectsOneLeader(t *testing.T) {
 	for _, lock := range []string{"leases", "endpoints", "configmaps", "endpointsleases"} {
-		c := newContest(t, 7)
+		c := newElectionFixture(t, 7)
 		c.config.ElectionFacts = api.ReleaseOf(19).ElectionFacts
 		c.config.ResourceLock = lock
 		leading := 0
@@ -141,24 +143,24 @@ func TestAtMostOneHolderUnderEveryLock(t *testing.T) {
 			}
 		})
 		for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
-			c.join(name)
+			c.startCandidate(name)
 		}
-		c.at(2 * time.Minute)
+		c.advanceTo(2 * time.Minute)
 		assert.Equal(t, 1, leading, lock)
 	}
 }
 
-func TestTakeoverIsExplainedByTheFaultThatSilencedTheHolder(t *testing.T) {
-	c := newContest(t, 9)
-	c.join("cp-1")
-	c.at(time.Second)
-	c.join("cp-2")
-	c.at(30 * time.Second)
+func TestTakeoverIsTracedToFaultThatStoppedHolder(t *testing.T) {
+	c := newElectionFixture(t, 9)
+	c.startCandidate("cp-1")
+	c.advanceTo(time.Second)
+	c.startCandidate("cp-2")
+	c.advanceTo(30 * time.Second)
 	fault := c.kernel.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/cp-1"})
 	c.kernel.Because(fault)
 	c.dc.Machine("cp-1").PowerOff()
 	c.runUntil(func() bool { return c.holder() == "cp-2" })
-	c.at(c.kernel.Now().Duration() + time.Second)
+	c.advanceTo(c.kernel.Now().Duration() + time.Second)
 	var takeover sim.Event
 	for _, e := range c.kernel.Trace().Events() {
 		if e.Reason == "LeaderElection" && e.Machine == "cp-2" {
@@ -175,85 +177,85 @@ func TestTakeoverIsExplainedByTheFaultThatSilencedTheHolder(t *testing.T) {
 
 // A leader that is paused for longer than its lease duration does not notice, and resumes its work when it is
 // continued. There are two leaders until its renew deadline expires.
-func TestAPausedLeaderLeadsBesideItsSuccessorUntilItsDeadline(t *testing.T) {
-	c := newContest(t, 11)
-	first := c.join("cp-1")
-	c.at(time.Second)
-	c.join("cp-2")
-	c.at(30 * time.Second)
+func TestPausedLeaderOverlapsSuccessorUntilRenewDeadline(t *testing.T) {
+	c := newElectionFixture(t, 11)
+	first := c.startCandidate("cp-1")
+	c.advanceTo(time.Second)
+	c.startCandidate("cp-2")
+	c.advanceTo(30 * time.Second)
 	first.Signal(hardware.SIGSTOP)
 	took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - 30*time.Second
 	assert.True(t, took >= 13*time.Second && took <= 24*time.Second, "%s", took)
-	c.at(90 * time.Second)
+	c.advanceTo(90 * time.Second)
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders())
 	status := hardware.ExitStatus{}
 	first.Wait(c.kernel.Root(), func(s hardware.ExitStatus) { status = s })
 	first.Signal(hardware.SIGCONT)
-	c.at(91 * time.Second)
+	c.advanceTo(91 * time.Second)
 	elector := first.View().(*LeaderElector)
 	assert.False(t, elector.IsLeader(), "it has seen the other in the lock")
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders(), "its work goes on")
-	c.at(99900 * time.Millisecond)
+	c.advanceTo(99900 * time.Millisecond)
 	assert.True(t, first.Alive())
-	c.at(102100 * time.Millisecond)
+	c.advanceTo(102100 * time.Millisecond)
 	assert.False(t, first.Alive())
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Why: "leaderelection lost/stopped"}, status)
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "leaderelection lost/stopped"}, status)
 	assert.Equal(t, []string{"cp-2"}, c.leaders())
 	assert.Equal(t, int32(1), *c.lease().LeaseTransitions)
 }
 
-func TestAPausedLeaderThatNobodyReplacedGoesOn(t *testing.T) {
+func TestPausedLeaderKeepsLeadingIfNotReplaced(t *testing.T) {
 	for _, pause := range []time.Duration{12 * time.Second, 5 * time.Minute} {
-		c := newContest(t, 12)
-		first := c.join("cp-1")
-		c.at(time.Second)
+		c := newElectionFixture(t, 12)
+		first := c.startCandidate("cp-1")
+		c.advanceTo(time.Second)
 		if pause < 13*time.Second {
-			c.join("cp-2")
+			c.startCandidate("cp-2")
 		}
-		c.at(30 * time.Second)
+		c.advanceTo(30 * time.Second)
 		first.Signal(hardware.SIGSTOP)
-		c.at(30*time.Second + pause)
+		c.advanceTo(30*time.Second + pause)
 		first.Signal(hardware.SIGCONT)
-		c.at(time.Minute + pause)
+		c.advanceTo(time.Minute + pause)
 		assert.Equal(t, []string{"cp-1"}, c.leaders())
 		assert.Equal(t, int32(0), *c.lease().LeaseTransitions)
 	}
 }
 
 // Lease expiry depends only on when the candidate last saw the record change, measured by its own monotonic clock.
-func TestClockJumpsMoveNoLock(t *testing.T) {
-	c := newContest(t, 13)
-	c.join("cp-1")
-	c.at(time.Second)
-	c.join("cp-2")
+func TestClockJumpsDoNotChangeLeader(t *testing.T) {
+	c := newElectionFixture(t, 13)
+	c.startCandidate("cp-1")
+	c.advanceTo(time.Second)
+	c.startCandidate("cp-2")
 	for i, jump := range []time.Duration{time.Hour, -2 * time.Hour, time.Hour + 30*time.Second} {
 		for j, name := range []string{"cp-1", "cp-2"} {
-			c.at(time.Duration(60*(2*i+j+1)) * time.Second)
+			c.advanceTo(time.Duration(60*(2*i+j+1)) * time.Second)
 			c.dc.Machine(name).Clock().Skew(jump)
 		}
 	}
-	c.at(10 * time.Minute)
+	c.advanceTo(10 * time.Minute)
 	assert.Equal(t, []string{"cp-1"}, c.leaders())
 	assert.Equal(t, int32(0), *c.lease().LeaseTransitions)
 	c.dc.Machine("cp-1").Clock().Skew(time.Hour)
-	c.at(10*time.Minute + 5*time.Second)
+	c.advanceTo(10*time.Minute + 5*time.Second)
 	c.dc.Machine("cp-1").Processes()[0].Signal(hardware.SIGKILL)
 	took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - 605*time.Second
 	assert.True(t, took >= 13*time.Second && took <= 24*time.Second, "a renewTime in the future delays nobody: %s", took)
 }
 
 // The first candidate to poll recreates a deleted lock. If that is not the leader, the leader exits.
-func TestADeletedLockHasOneLeaderInTheEnd(t *testing.T) {
+func TestDeletingLockEventuallyLeavesOneLeader(t *testing.T) {
 	kept := 0
 	for seed := range uint64(20) {
-		c := newContest(t, seed)
-		first := c.join("cp-1")
-		c.at(time.Second)
-		c.join("cp-2")
-		c.at(30*time.Second + time.Duration(seed)*100*time.Millisecond)
-		c.dc.Stir() // wake the cluster, as running kubectl would
+		c := newElectionFixture(t, seed)
+		first := c.startCandidate("cp-1")
+		c.advanceTo(time.Second)
+		c.startCandidate("cp-2")
+		c.advanceTo(30*time.Second + time.Duration(seed)*100*time.Millisecond)
+		c.dc.Wake() // wake the cluster, as running kubectl would
 		c.server.Remove(c.server.Get(api.Leases, "kube-system", "kube-controller-manager"))
-		c.at(50 * time.Second)
+		c.advanceTo(50 * time.Second)
 		assert.Len(t, c.leaders(), 1)
 		assert.Equal(t, c.leaders()[0], c.holder())
 		assert.Equal(t, first.Alive(), c.holder() == "cp-1")
@@ -264,19 +266,19 @@ func TestADeletedLockHasOneLeaderInTheEnd(t *testing.T) {
 	assert.True(t, kept > 8 && kept < 20, "the leader looks every 2 s, the standby every 2 to 4.4: %d", kept)
 }
 
-func TestALeaderThatHasNotRenewedForLongIsNotHealthy(t *testing.T) {
-	c := newContest(t, 14)
-	p := c.join("cp-1")
-	c.at(30 * time.Second)
+func TestLeaderWithLongExpiredLeaseIsUnhealthy(t *testing.T) {
+	c := newElectionFixture(t, 14)
+	p := c.startCandidate("cp-1")
+	c.advanceTo(30 * time.Second)
 	elector := p.View().(*LeaderElector)
 	p.Signal(hardware.SIGSTOP)
-	c.at(63 * time.Second)
+	c.advanceTo(63 * time.Second)
 	assert.NoError(t, elector.Check())
-	c.at(66 * time.Second)
+	c.advanceTo(66 * time.Second)
 	assert.EqualError(t, elector.Check(), "failed election to renew leadership on lease kube-controller-manager")
 }
 
-func TestDurationsThatContradictEachOther(t *testing.T) {
+func TestInconsistentElectionDurationsAreRejected(t *testing.T) {
 	for _, tc := range []struct {
 		lease, renew, retry time.Duration
 		want                string

@@ -23,7 +23,7 @@ type Expectations struct {
 type expectation struct {
 	creations int
 	deletions map[Key]struct{}
-	since     sim.Time
+	timestamp sim.Time
 }
 
 // NewExpectations returns an empty set of expectations.
@@ -33,12 +33,12 @@ func NewExpectations(k *sim.Kernel) *Expectations {
 
 // ExpectCreations records that n objects are about to be created for owner.
 func (x *Expectations) ExpectCreations(owner Key, n int) {
-	x.byKey[owner] = &expectation{creations: n, since: x.kernel.Now()}
+	x.byKey[owner] = &expectation{creations: n, timestamp: x.kernel.Now()}
 }
 
 // ExpectDeletions records that the given objects are about to be deleted for owner.
 func (x *Expectations) ExpectDeletions(owner Key, objects []Key) {
-	e := &expectation{deletions: make(map[Key]struct{}, len(objects)), since: x.kernel.Now()}
+	e := &expectation{deletions: make(map[Key]struct{}, len(objects)), timestamp: x.kernel.Now()}
 	for _, key := range objects {
 		e.deletions[key] = struct{}{}
 	}
@@ -69,7 +69,7 @@ func (x *Expectations) DeletionObserved(owner, object Key) {
 // after five minutes, or were never set.
 func (x *Expectations) Satisfied(owner Key) bool {
 	e := x.byKey[owner]
-	return e == nil || e.creations <= 0 && len(e.deletions) == 0 || x.kernel.Now().Sub(e.since) > expectationsTimeout
+	return e == nil || e.creations <= 0 && len(e.deletions) == 0 || x.kernel.Now().Sub(e.timestamp) > expectationsTimeout
 }
 
 // Delete removes the expectations of owner.

@@ -22,40 +22,40 @@ var (
 	recordedSIGKILL = samples.Sample{17.085, 17.740, 20.348, 14.447, 18.796, 19.184, 18.186}
 	recordedSIGTERM = samples.Sample{18.059, 14.620, 18.992, 13.872, 19.841}
 	// The same failovers, measured from the holder's last renewal.
-	recordedRenewal = samples.Sample{18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989,
+	recordedSinceRenewal = samples.Sample{18.399, 18.065, 21.996, 16.240, 19.380, 19.713, 18.989,
 		18.470, 16.309, 19.954, 15.826, 20.064}
 	// Failover times with three instances of each component after the holders' machine was killed, lost its API server or
 	// etcd, or lost power.
-	recordedOfThree = samples.Sample{15.58, 16.96, 16.61, 16.09, 14.5, 20.65, 16.62, 15.34, 16.71, 18.5}
+	recordedThreeCandidates = samples.Sample{15.58, 16.96, 16.61, 16.09, 14.5, 20.65, 16.62, 15.34, 16.71, 18.5}
 )
 
 // failoverFixture causes repeated leader failovers. It kills the lock holder at a random time and restarts it as a
 // candidate once another has taken over.
-type handOver struct {
-	*contest
+type failoverFixture struct {
+	*electionFixture
 	random *sim.Stream
 	names  []string
 }
 
-func newHandOver(t *testing.T, seed uint64, candidates int) *handOver {
-	h := &handOver{contest: newContest(t, seed)}
+func newFailoverFixture(t *testing.T, seed uint64, candidates int) *failoverFixture {
+	h := &failoverFixture{electionFixture: newElectionFixture(t, seed)}
 	h.random = h.kernel.Rand("when the holder is killed")
 	for i := range candidates {
 		h.names = append(h.names, fmt.Sprintf("cp-%d", i+1))
-		h.join(h.names[i])
-		h.pass(time.Second)
+		h.startCandidate(h.names[i])
+		h.advanceBy(time.Second)
 	}
-	h.pass(20 * time.Second)
+	h.advanceBy(20 * time.Second)
 	return h
 }
 
-func (h *handOver) pass(d time.Duration) { h.at(h.kernel.Now().Duration() + d) }
+func (h *failoverFixture) advanceBy(d time.Duration) { h.advanceTo(h.kernel.Now().Duration() + d) }
 
 // failOver sends sig to the lock holder and returns the seconds until the takeover, measured from the signal and from
 // the last renewal.
-func (h *handOver) once(sig hardware.Signal) (fromEnd, fromRenewal float64) {
-	h.pass(h.random.Between(8*time.Second, 12*time.Second))
-	old, renewed := h.holder(), h.renewed()
+func (h *failoverFixture) failOver(sig hardware.Signal) (fromEnd, fromRenewal float64) {
+	h.advanceBy(h.random.Between(8*time.Second, 12*time.Second))
+	old, renewed := h.holder(), h.lastRenewTime()
 	require.NotEmpty(h.t, old)
 	h.dc.Machine(old).Processes()[0].Signal(sig)
 	ended := h.kernel.Now()
@@ -65,41 +65,41 @@ func (h *handOver) once(sig hardware.Signal) (fromEnd, fromRenewal float64) {
 		require.Less(h.t, h.kernel.Now().Sub(ended), time.Minute)
 	}
 	taken := h.kernel.Now()
-	h.join(old)
+	h.startCandidate(old)
 	return taken.Sub(ended).Seconds(), taken.Sub(renewed).Seconds()
 }
 
-func (h *handOver) times(n int, sig hardware.Signal) (ends, renewals samples.Sample) {
+func (h *failoverFixture) sampleFailovers(n int, sig hardware.Signal) (ends, renewals samples.Sample) {
 	for range n {
-		end, renewal := h.once(sig)
+		end, renewal := h.failOver(sig)
 		ends, renewals = append(ends, end), append(renewals, renewal)
 	}
 	return ends, renewals
 }
 
-func TestTheLockOfADeadHolderIsTakenOverAsRecorded(t *testing.T) {
+func TestFailoverTimesMatchRecording(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
-		ends, renewals := newHandOver(t, seed, 2).times(300, hardware.SIGKILL)
+		ends, renewals := newFailoverFixture(t, seed, 2).sampleFailovers(300, hardware.SIGKILL)
 		t.Logf("seed %d: %.1f %.1f %.1f; p %.2f %.2f %.2f", seed, ends.Quantile(0), ends.Quantile(0.5), ends.Quantile(1),
-			samples.Same(ends, recordedSIGKILL), samples.Same(ends, recordedSIGTERM), samples.Same(renewals, recordedRenewal))
-		assert.Greater(t, samples.Same(ends, recordedSIGKILL), 0.05)
-		assert.Greater(t, samples.Same(ends, recordedSIGTERM), 0.05)
-		assert.Greater(t, samples.Same(renewals, recordedRenewal), 0.05)
+			samples.TwoSampleKS(ends, recordedSIGKILL), samples.TwoSampleKS(ends, recordedSIGTERM), samples.TwoSampleKS(renewals, recordedSinceRenewal))
+		assert.Greater(t, samples.TwoSampleKS(ends, recordedSIGKILL), 0.05)
+		assert.Greater(t, samples.TwoSampleKS(ends, recordedSIGTERM), 0.05)
+		assert.Greater(t, samples.TwoSampleKS(renewals, recordedSinceRenewal), 0.05)
 	}
 }
 
-func TestOneOfTwoStandbysTakesTheLockAsRecorded(t *testing.T) {
+func TestFailoverTimesWithTwoStandbysMatchRecording(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
-		ends, _ := newHandOver(t, seed, 3).times(300, hardware.SIGKILL)
+		ends, _ := newFailoverFixture(t, seed, 3).sampleFailovers(300, hardware.SIGKILL)
 		t.Logf("seed %d: %.1f %.1f %.1f; p %.2f", seed, ends.Quantile(0), ends.Quantile(0.5), ends.Quantile(1),
-			samples.Same(ends, recordedOfThree))
-		assert.Greater(t, samples.Same(ends, recordedOfThree), 0.05)
+			samples.TwoSampleKS(ends, recordedThreeCandidates))
+		assert.Greater(t, samples.TwoSampleKS(ends, recordedThreeCandidates), 0.05)
 	}
 }
 
 // nextPollCDF returns the probability that a standby polls the lock within x seconds of an arbitrary moment, given a
 // poll interval of 2s to 4.4s. This is the residual life distribution of a renewal process.
-func nextLook(x float64) float64 {
+func nextPollCDF(x float64) float64 {
 	switch {
 	case x <= 0:
 		return 0
@@ -111,29 +111,29 @@ func nextLook(x float64) float64 {
 	return 1
 }
 
-func TestAReleasedLockIsTakenAtTheStandbysNextLook(t *testing.T) {
+func TestStandbyAcquiresReleasedLockAtNextPoll(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
-		h := newHandOver(t, seed, 0)
-		h.release = true
-		h.join("cp-1")
-		h.pass(time.Second)
-		h.join("cp-2")
-		h.pass(20 * time.Second)
-		ends, _ := h.times(300, hardware.SIGTERM)
+		h := newFailoverFixture(t, seed, 0)
+		h.releaseOnTerm = true
+		h.startCandidate("cp-1")
+		h.advanceBy(time.Second)
+		h.startCandidate("cp-2")
+		h.advanceBy(20 * time.Second)
+		ends, _ := h.sampleFailovers(300, hardware.SIGTERM)
 		assert.LessOrEqual(t, ends.Quantile(1), 4.5)
-		assert.Greater(t, samples.Follows(ends, nextLook), 0.05, "seed %d", seed)
+		assert.Greater(t, samples.OneSampleKS(ends, nextPollCDF), 0.05, "seed %d", seed)
 	}
 }
 
 // Standbys whose polls were skipped acquire the lock at the same time as standbys that made every poll.
-func TestStandbysThatRestedTakeTheLockAsIfTheyHadNot(t *testing.T) {
+func TestQuiescingDoesNotChangeFailover(t *testing.T) {
 	taken := func(seed uint64, stirred bool) (by string, at time.Duration, steps uint64) {
-		h := newHandOver(t, seed, 3)
+		h := newFailoverFixture(t, seed, 3)
 		until := h.kernel.Now().Duration() + 5*time.Minute + h.random.Between(0, 5*time.Second)
 		for h.kernel.Now().Duration() < until {
-			h.at(min(until, h.kernel.Now().Duration()+3*time.Second))
+			h.advanceTo(min(until, h.kernel.Now().Duration()+3*time.Second))
 			if stirred {
-				h.dc.Stir()
+				h.dc.Wake()
 			}
 		}
 		steps = h.kernel.Steps()
@@ -153,18 +153,18 @@ func TestStandbysThatRestedTakeTheLockAsIfTheyHadNot(t *testing.T) {
 
 // A standby that first reads the lock long after the last write must not mistake a dead holder for a live one, or a
 // released lock for a held one, however its release treats an empty holder.
-func TestStandbyDoesNotRestBeforeItHasSeenARenewal(t *testing.T) {
+func TestStandbyDoesNotQuiesceBeforeSeeingRenewal(t *testing.T) {
 	for _, end := range []hardware.Signal{hardware.SIGKILL, hardware.SIGTERM} {
 		for _, free := range []bool{false, true} {
-			c := newContest(t, 1)
-			c.release, c.config.FreeLocks = true, free
-			first := c.join("cp-1")
-			c.at(5 * time.Second)
+			c := newElectionFixture(t, 1)
+			c.releaseOnTerm, c.config.AcquiresUnheldLocks = true, free
+			first := c.startCandidate("cp-1")
+			c.advanceTo(5 * time.Second)
 			first.Signal(end)
-			c.at(6 * time.Second)
+			c.advanceTo(6 * time.Second)
 			c.server.Fail = func(*api.Request) error { return hardware.ErrRefused }
-			c.join("cp-2")
-			c.at(time.Minute)
+			c.startCandidate("cp-2")
+			c.advanceTo(time.Minute)
 			c.server.Fail = nil
 			took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - time.Minute
 			require.Less(t, took, 25*time.Second)
@@ -174,14 +174,14 @@ func TestStandbyDoesNotRestBeforeItHasSeenARenewal(t *testing.T) {
 
 // If a standby cannot read the lock for a while after the holder dies, it then sees the dead holder's last renewal as a
 // change. This happens with external etcd when an API server loses an etcd member at the same time.
-func TestStandbyDoesNotRestOnTheLastRenewalOfADeadHolder(t *testing.T) {
-	c := newContest(t, 1)
-	holder := c.join("cp-1")
-	c.join("cp-2")
-	c.at(time.Minute)
+func TestStandbyDoesNotQuiesceOnDeadHoldersLastRenewal(t *testing.T) {
+	c := newElectionFixture(t, 1)
+	holder := c.startCandidate("cp-1")
+	c.startCandidate("cp-2")
+	c.advanceTo(time.Minute)
 	c.server.Fail = func(*api.Request) error { return hardware.ErrRefused }
 	holder.Signal(hardware.SIGKILL)
-	c.at(time.Minute + 12*time.Second)
+	c.advanceTo(time.Minute + 12*time.Second)
 	c.server.Fail = nil
 	taken := c.runUntil(func() bool { return c.holder() == "cp-2" })
 	require.Less(t, taken, time.Minute+35*time.Second, "12 s, a look, and leaseDurationSeconds")
@@ -189,19 +189,19 @@ func TestStandbyDoesNotRestOnTheLastRenewalOfADeadHolder(t *testing.T) {
 
 // After a standby wakes, a renewal counts as observed at the skipped poll that would have seen it. A record restored
 // from a snapshot, which is older than the last one read, counts as new.
-func TestOnlyRenewalsWereSeenDuringARest(t *testing.T) {
-	c := newContest(t, 1)
+func TestOnlyRenewalsAreBackdatedToSkippedPolls(t *testing.T) {
+	c := newElectionFixture(t, 1)
 	var writes []sim.EventID
 	for i := range 3 {
-		c.at(time.Duration(i+1) * time.Second)
+		c.advanceTo(time.Duration(i+1) * time.Second)
 		writes = append(writes, c.kernel.Root().Emit(sim.Event{Reason: "Updated"}))
 	}
-	c.at(time.Minute)
+	c.advanceTo(time.Minute)
 	looked, now := sim.Time(5*time.Second), c.kernel.Now()
 	for written, seen := range map[sim.EventID]sim.Time{0: now, writes[0]: now, writes[1]: now, writes[2]: looked} {
-		le := &LeaderElector{kernel: c.kernel, standby: standby{kernel: c.kernel, looked: looked}, seenBy: writes[1],
+		le := &LeaderElector{kernel: c.kernel, standby: standby{kernel: c.kernel, lastSkippedPoll: looked}, observedWrite: writes[1],
 			observedAt: now}
-		le.standby.saw(le, &lockState{written: written})
+		le.standby.observeChange(le, &lockState{writeEvent: written})
 		require.Equal(t, seen, le.observedAt, "write %d", written)
 	}
 }

@@ -62,31 +62,31 @@ type Informer[T api.Object] struct {
 	random   *sim.Stream
 	onSync   []func()
 
-	version     string // resource version of the last event or list
-	unavailable bool   // the server rejected the resource version as too old or too new
-	synced      bool
-	started     bool
-	stopped     bool
-	streams     bool          // use streaming lists (WatchListClient, on by default since v1.35)
-	timeout     time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
-	cancel      api.Cancel
-	generation  int // number of the current attempt; responses to earlier attempts are ignored
-	watchStart  sim.Time
-	watchEvents int
+	version            string // resource version of the last event or list
+	versionUnavailable bool   // the server rejected the resource version as too old or too new
+	synced             bool
+	started            bool
+	stopped            bool
+	useWatchList       bool          // use streaming lists (WatchListClient, on by default since v1.35)
+	timeout            time.Duration // timeout of the watch started by a streaming list, or 0 if there is none
+	cancel             api.Cancel
+	generation         int // number of the current attempt; responses to earlier attempts are ignored
+	watchStart         sim.Time
+	watchEvents        int
 }
 
 // NewInformer returns an informer that does nothing until Start is called.
 func NewInformer[T api.Object](client api.Client, config InformerConfig) *Informer[T] {
 	scope := client.Scope()
 	return &Informer[T]{
-		Store: newStore[T](), client: client, kernel: scope.Kernel(), config: config, streams: streamsLists(client),
+		Store: newStore[T](), client: client, kernel: scope.Kernel(), config: config, useWatchList: usesWatchList(client),
 		random: scope.Rand(scope.Path() + "/reflector"),
 	}
 }
 
 // usesWatchList reports whether the client's release requests lists as the initial events of a watch (client-go
 // features/known_features.go, WatchListClient).
-func streamsLists(client api.Client) bool {
+func usesWatchList(client api.Client) bool {
 	c, ok := client.(*restClient)
 	return ok && c.release != nil && c.release.Minor >= 35
 }
@@ -99,7 +99,7 @@ func (inf *Informer[T]) Handle(h Handler[T]) {
 	}
 	cause := inf.kernel.Cause()
 	for _, object := range inf.List() {
-		inf.because(object)
+		inf.setCause(object)
 		h.OnAdd(object)
 	}
 	inf.kernel.Because(cause)
@@ -189,7 +189,7 @@ func WaitForSync(p *sim.Proc, informers ...Syncer) {
 }
 
 // setCause makes the write that produced object the current trace cause.
-func (inf *Informer[T]) because(object T) {
+func (inf *Informer[T]) setCause(object T) {
 	inf.kernel.Because(api.CauseOf(inf.kernel, object))
 }
 
@@ -201,39 +201,39 @@ func (inf *Informer[T]) list() {
 	}
 	version := inf.version
 	switch {
-	case inf.unavailable:
+	case inf.versionUnavailable:
 		version = ""
-	case version == "" && !inf.streams:
+	case version == "" && !inf.useWatchList:
 		version = "0"
 	}
-	if inf.streams && inf.timeout == 0 {
+	if inf.useWatchList && inf.timeout == 0 {
 		inf.timeout = inf.random.Between(watchTimeoutMin, watchTimeoutMax)
 	}
 	inf.generation++
 	generation := inf.generation
 	inf.client.Start(&api.Request{
 		Verb: api.List, Resource: inf.config.Resource, Namespace: inf.config.Namespace,
-		LabelSelector: inf.config.Labels, FieldSelector: inf.config.Fields, ResourceVersion: version, Within: noDeadline,
-		SendInitialEvents: inf.streams, TimeoutSeconds: int64(inf.timeout / time.Second),
+		LabelSelector: inf.config.Labels, FieldSelector: inf.config.Fields, ResourceVersion: version, Timeout: noDeadline,
+		SendInitialEvents: inf.useWatchList, TimeoutSeconds: int64(inf.timeout / time.Second),
 	}, func(answer *api.Response, err error) {
 		if generation == inf.generation {
-			inf.listed(answer, err)
+			inf.handleListResult(answer, err)
 		}
 	})
 }
 
-func (inf *Informer[T]) listed(answer *api.Response, err error) {
+func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 	if err != nil {
-		if !inf.unavailable && (expired(err) || tooLargeVersion(err)) {
-			inf.unavailable = true
+		if !inf.versionUnavailable && (isExpiredError(err) || isTooLargeVersionError(err)) {
+			inf.versionUnavailable = true
 			inf.list()
 			return
 		}
-		inf.complain(err)
+		inf.logListError(err)
 		inf.relistLater()
 		return
 	}
-	inf.unavailable = false
+	inf.versionUnavailable = false
 	inf.version = answer.ResourceVersion
 	inf.replace(answer.Items)
 	if !inf.synced {
@@ -258,14 +258,14 @@ func (inf *Informer[T]) replace(items []api.Object) {
 		}
 		listed[api.KeyOf(object)] = struct{}{}
 		old, had := inf.set(object)
-		inf.because(object)
+		inf.setCause(object)
 		switch {
 		case !had:
-			inf.added(object)
+			inf.notifyAdd(object)
 		case old.GetResourceVersion() != object.GetResourceVersion():
-			inf.updated(old, object)
+			inf.notifyUpdate(old, object)
 		default:
-			inf.unchanged(object)
+			inf.notifyUnchanged(object)
 		}
 	}
 	if len(listed) < inf.Len() {
@@ -274,7 +274,7 @@ func (inf *Informer[T]) replace(items []api.Object) {
 			if _, still := listed[key]; !still {
 				inf.remove(key)
 				inf.kernel.Because(relist)
-				inf.deleted(object, false)
+				inf.notifyDelete(object, false)
 			}
 		}
 	}
@@ -299,20 +299,20 @@ func (inf *Informer[T]) watch() {
 		ResourceVersion: inf.version, AllowWatchBookmarks: true, TimeoutSeconds: int64(timeout / time.Second),
 	}, func(event api.WatchEvent) {
 		if generation == inf.generation {
-			inf.event(event)
+			inf.handleWatchEvent(event)
 		}
 	}, func(err error) {
 		if generation == inf.generation {
-			inf.ended(err)
+			inf.handleWatchEnd(err)
 		}
 	})
 }
 
-func (inf *Informer[T]) event(event api.WatchEvent) {
+func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 	if event.Type == api.Error {
 		cancel := inf.cancel
 		inf.cancel = nil
-		inf.failed(event.Err)
+		inf.handleWatchError(event.Err)
 		if cancel != nil {
 			cancel()
 		}
@@ -330,25 +330,25 @@ func (inf *Informer[T]) event(event api.WatchEvent) {
 	if event.Cause != 0 {
 		inf.kernel.Because(event.Cause)
 	} else {
-		inf.because(object)
+		inf.setCause(object)
 	}
 	if event.Type == api.Deleted {
 		if _, had := inf.remove(api.KeyOf(object)); had {
-			inf.deleted(object, true)
+			inf.notifyDelete(object, true)
 		}
 		return
 	}
 	if old, had := inf.set(object); had {
-		inf.updated(old, object)
+		inf.notifyUpdate(old, object)
 	} else {
-		inf.added(object)
+		inf.notifyAdd(object)
 	}
 }
 
 // handleWatchEnd is called when a watch has ended or could not be opened.
-func (inf *Informer[T]) ended(err error) {
-	if err != nil && !endOfStream(err) {
-		inf.failed(err)
+func (inf *Informer[T]) handleWatchEnd(err error) {
+	if err != nil && !isEndOfStream(err) {
+		inf.handleWatchError(err)
 		return
 	}
 	if inf.watchEvents == 0 && inf.kernel.Now().Sub(inf.watchStart) < veryShortWatch {
@@ -360,9 +360,9 @@ func (inf *Informer[T]) ended(err error) {
 
 // handleWatchError retries after a backoff. A refused watch resumes from the same resource version; any other error
 // causes a relist.
-func (inf *Informer[T]) failed(err error) {
+func (inf *Informer[T]) handleWatchError(err error) {
 	inf.generation++
-	if refused(err) {
+	if isRefused(err) {
 		inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "watch", inf.watch)
 		return
 	}
@@ -371,9 +371,9 @@ func (inf *Informer[T]) failed(err error) {
 
 // logListError logs a failed list. A refused streaming list is not logged, because upstream logs it only with --v=2
 // (reflector.go watchList).
-func (inf *Informer[T]) complain(err error) {
+func (inf *Informer[T]) logListError(err error) {
 	c, ok := inf.client.(*restClient)
-	if !ok || inf.streams && refused(err) {
+	if !ok || inf.useWatchList && isRefused(err) {
 		return
 	}
 	kind := fmt.Sprintf("%T", *new(T))
@@ -383,7 +383,7 @@ func (inf *Informer[T]) complain(err error) {
 	LogError(c.process, "Failed to watch", fmt.Errorf("failed to list %s: %w", kind, err), "type", kind)
 }
 
-func refused(err error) bool {
+func isRefused(err error) bool {
 	return errors.Is(err, hardware.ErrRefused) || apierrors.IsTooManyRequests(err)
 }
 
@@ -392,7 +392,7 @@ func (inf *Informer[T]) relistLater() {
 	inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "list", inf.list)
 }
 
-func (inf *Informer[T]) added(object T) {
+func (inf *Informer[T]) notifyAdd(object T) {
 	for i := range inf.handlers {
 		if fn := inf.handlers[i].OnAdd; fn != nil {
 			fn(object)
@@ -400,7 +400,7 @@ func (inf *Informer[T]) added(object T) {
 	}
 }
 
-func (inf *Informer[T]) updated(old, object T) {
+func (inf *Informer[T]) notifyUpdate(old, object T) {
 	for i := range inf.handlers {
 		if fn := inf.handlers[i].OnUpdate; fn != nil {
 			fn(old, object)
@@ -408,7 +408,7 @@ func (inf *Informer[T]) updated(old, object T) {
 	}
 }
 
-func (inf *Informer[T]) unchanged(object T) {
+func (inf *Informer[T]) notifyUnchanged(object T) {
 	for i := range inf.handlers {
 		if fn := inf.handlers[i].OnUnchanged; fn != nil {
 			fn(object)
@@ -416,7 +416,7 @@ func (inf *Informer[T]) unchanged(object T) {
 	}
 }
 
-func (inf *Informer[T]) deleted(last T, final bool) {
+func (inf *Informer[T]) notifyDelete(last T, final bool) {
 	for i := range inf.handlers {
 		if fn := inf.handlers[i].OnDelete; fn != nil {
 			fn(last, final)
@@ -427,23 +427,23 @@ func (inf *Informer[T]) deleted(last T, final bool) {
 // isEndOfStream reports whether err means that a watch ended normally and can be resumed immediately. client-go closes
 // a watch on a connection reset, EOF or timeout, and reports all other errors (apimachinery pkg/watch/streamwatcher.go,
 // client-go rest/request.go, v0.36).
-func endOfStream(err error) bool {
-	return slices.ContainsFunc([]error{hardware.ErrReset, hardware.ErrClosed, hardware.ErrTimedOut, hardware.ErrNoAnswer,
+func isEndOfStream(err error) bool {
+	return slices.ContainsFunc([]error{hardware.ErrReset, hardware.ErrClosed, hardware.ErrTimedOut, hardware.ErrConnectTimedOut,
 		hardware.ErrDialTimeout, sim.ErrTimeout}, func(end error) bool { return errors.Is(err, end) })
 }
 
-func expired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
+func isExpiredError(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
 
 // isTooLargeVersionError reports whether err means that the server has not yet reached the requested resource version.
-func tooLargeVersion(err error) bool {
+func isTooLargeVersionError(err error) bool {
 	return apierrors.HasStatusCause(err, "ResourceVersionTooLarge")
 }
 
 // watchBackoff is the reflector's backoff. It starts at 0.8s and doubles up to 30s, with a jitter factor of 1 to 2. It
 // is reset two minutes after the previous reset (client-go tools/cache/reflector.go, apimachinery wait.Backoff, v0.36).
 type watchBackoff struct {
-	since    sim.Time
-	duration time.Duration
+	lastReset sim.Time
+	duration  time.Duration
 }
 
 const (
@@ -452,10 +452,10 @@ const (
 	watchBackoffReset = 2 * time.Minute
 )
 
-func (b *watchBackoff) start(now sim.Time) { b.since, b.duration = now, watchBackoffInit }
+func (b *watchBackoff) start(now sim.Time) { b.lastReset, b.duration = now, watchBackoffInit }
 
 func (b *watchBackoff) next(now sim.Time, random *sim.Stream) time.Duration {
-	if now.Sub(b.since) > watchBackoffReset {
+	if now.Sub(b.lastReset) > watchBackoffReset {
 		b.start(now)
 	}
 	d := b.duration

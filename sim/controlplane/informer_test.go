@@ -19,21 +19,21 @@ import (
 )
 
 // fixture is a test setup with a kernel, a fake API server and a client.
-type bench struct {
+type fixture struct {
 	t      *testing.T
 	kernel *sim.Kernel
 	server *fakeapi.Server
 	client api.Client
 }
 
-func newBench(t *testing.T) *bench {
+func newFixture(t *testing.T) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	server := fakeapi.New(k)
-	return &bench{t, k, server, server.Client(k.Root().Child("component"))}
+	return &fixture{t, k, server, server.Client(k.Root().Child("component"))}
 }
 
-func (b *bench) at(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
+func (b *fixture) advanceTo(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
 
 func newPod(name, node string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
@@ -41,90 +41,90 @@ func newPod(name, node string) *corev1.Pod {
 }
 
 // podInformer starts a pod informer and returns it with a log of its handler calls.
-func podInformer(b *bench, config InformerConfig) (*Informer[*corev1.Pod], *[]string) {
+func podInformer(b *fixture, config InformerConfig) (*Informer[*corev1.Pod], *[]string) {
 	config.Resource = api.Pods
-	var told []string
+	var calls []string
 	inf := NewInformer[*corev1.Pod](b.client, config)
 	inf.Handle(Handler[*corev1.Pod]{
-		OnAdd:    func(pod *corev1.Pod) { told = append(told, "add "+pod.Name) },
-		OnUpdate: func(_, pod *corev1.Pod) { told = append(told, "update "+pod.Name) },
-		OnDelete: func(pod *corev1.Pod, final bool) { told = append(told, fmt.Sprint("delete ", pod.Name, " ", final)) },
+		OnAdd:    func(pod *corev1.Pod) { calls = append(calls, "add "+pod.Name) },
+		OnUpdate: func(_, pod *corev1.Pod) { calls = append(calls, "update "+pod.Name) },
+		OnDelete: func(pod *corev1.Pod, final bool) { calls = append(calls, fmt.Sprint("delete ", pod.Name, " ", final)) },
 	})
 	inf.Start()
-	return inf, &told
+	return inf, &calls
 }
 
-func TestInformerTellsEachChangeWithTheWriteAsCause(t *testing.T) {
-	b := newBench(t)
+func TestInformerReportsEachChangeWithWriteAsCause(t *testing.T) {
+	b := newFixture(t)
 	b.server.Put(newPod("a", ""))
-	inf, told := podInformer(b, InformerConfig{})
+	inf, calls := podInformer(b, InformerConfig{})
 	var causes []sim.EventID
 	inf.Handle(Handler[*corev1.Pod]{OnUpdate: func(_, _ *corev1.Pod) { causes = append(causes, b.kernel.Cause()) }})
-	b.at(time.Second)
+	b.advanceTo(time.Second)
 	require.True(t, inf.HasSynced())
 	written := b.server.Put(newPod("a", "n1"))
 	b.server.Put(newPod("b", ""))
 	b.server.Remove(newPod("a", ""))
-	b.at(2 * time.Second)
-	assert.Equal(t, []string{"add a", "update a", "add b", "delete a true"}, *told)
+	b.advanceTo(2 * time.Second)
+	assert.Equal(t, []string{"add a", "update a", "add b", "delete a true"}, *calls)
 	assert.Equal(t, []sim.EventID{api.CauseOf(b.kernel, written)}, causes)
 	assert.Equal(t, 1, inf.Len())
 }
 
-func TestInformerSeesAnObjectLeaveItsSelectorAsDeletion(t *testing.T) {
-	b := newBench(t)
-	_, told := podInformer(b, InformerConfig{Fields: fields.OneTermEqualSelector("spec.nodeName", "n1")})
-	b.at(time.Second)
+func TestObjectLeavingSelectorIsReportedAsDeleted(t *testing.T) {
+	b := newFixture(t)
+	_, calls := podInformer(b, InformerConfig{Fields: fields.OneTermEqualSelector("spec.nodeName", "n1")})
+	b.advanceTo(time.Second)
 	b.server.Put(newPod("a", "n1"))
 	b.server.Put(newPod("b", "n2"))
 	b.server.Put(newPod("a", "n2"))
-	b.at(2 * time.Second)
-	assert.Equal(t, []string{"add a", "delete a true"}, *told)
+	b.advanceTo(2 * time.Second)
+	assert.Equal(t, []string{"add a", "delete a true"}, *calls)
 }
 
 // If a watch cannot be resumed, the informer relists and reports missing objects as deleted with an unknown final
 // state. Otherwise controllers would keep pods that no longer exist.
 func TestRelistInfersDeletionsThatWereMissed(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.server.Put(newPod("a", ""))
 	b.server.Put(newPod("b", ""))
-	inf, told := podInformer(b, InformerConfig{})
-	b.at(time.Second)
+	inf, calls := podInformer(b, InformerConfig{})
+	b.advanceTo(time.Second)
 	b.server.BreakWatches(hardware.ErrReset)
 	b.server.Remove(newPod("a", ""))
 	b.server.Put(newPod("c", ""))
-	b.server.Forget()
-	b.at(10 * time.Second)
-	assert.Equal(t, []string{"add a", "add b", "add c", "delete a false"}, *told)
+	b.server.Compact()
+	b.advanceTo(10 * time.Second)
+	assert.Equal(t, []string{"add a", "add b", "add c", "delete a false"}, *calls)
 	assert.Equal(t, 2, inf.Len())
 }
 
 // After a connection reset, the watch resumes immediately from the same resource version and no event is lost.
-func TestWatchResumesAtOnceAfterAReset(t *testing.T) {
-	b := newBench(t)
-	_, told := podInformer(b, InformerConfig{})
-	b.at(2 * time.Second)
+func TestWatchResumesImmediatelyAfterReset(t *testing.T) {
+	b := newFixture(t)
+	_, calls := podInformer(b, InformerConfig{})
+	b.advanceTo(2 * time.Second)
 	b.server.BreakWatches(hardware.ErrReset)
 	b.server.Put(newPod("a", ""))
-	b.at(2*time.Second + 10*time.Millisecond)
-	assert.Equal(t, []string{"add a"}, *told)
+	b.advanceTo(2*time.Second + 10*time.Millisecond)
+	assert.Equal(t, []string{"add a"}, *calls)
 }
 
 func TestRefusedWatchBacksOffFromOneSecondToAMinute(t *testing.T) {
-	b := newBench(t)
-	_, told := podInformer(b, InformerConfig{})
-	b.at(2 * time.Second)
+	b := newFixture(t)
+	_, calls := podInformer(b, InformerConfig{})
+	b.advanceTo(2 * time.Second)
 	var tries []time.Duration
 	b.server.Fail = func(*api.Request) error {
 		tries = append(tries, b.kernel.Now().Duration())
 		return hardware.ErrRefused
 	}
 	b.server.BreakWatches(hardware.ErrReset)
-	b.at(90 * time.Second)
+	b.advanceTo(90 * time.Second)
 	b.server.Fail = nil
 	b.server.Put(newPod("a", ""))
-	b.at(200 * time.Second)
-	assert.Equal(t, []string{"add a"}, *told)
+	b.advanceTo(200 * time.Second)
+	assert.Equal(t, []string{"add a"}, *calls)
 	low := 800 * time.Millisecond
 	for i := 1; i < len(tries); i++ {
 		gap := tries[i] - tries[i-1]
@@ -134,14 +134,14 @@ func TestRefusedWatchBacksOffFromOneSecondToAMinute(t *testing.T) {
 	assert.GreaterOrEqual(t, len(tries), 5)
 }
 
-func TestIndexFollowsItsObjects(t *testing.T) {
-	b := newBench(t)
+func TestIndexTracksUpdatesAndDeletions(t *testing.T) {
+	b := newFixture(t)
 	inf, _ := podInformer(b, InformerConfig{})
 	byNode := inf.Index(func(pod *corev1.Pod) string { return pod.Spec.NodeName })
 	for i := range 20 {
 		b.server.Put(newPod(fmt.Sprint("p", i), fmt.Sprint("n", i%3)))
 	}
-	b.at(time.Second)
+	b.advanceTo(time.Second)
 	assert.Equal(t, 7, byNode.Len("n0"))
 	for i := range 10 {
 		b.server.Put(newPod(fmt.Sprint("p", i), "n2"))
@@ -149,7 +149,7 @@ func TestIndexFollowsItsObjects(t *testing.T) {
 	for i := 10; i < 15; i++ {
 		b.server.Remove(newPod(fmt.Sprint("p", i), ""))
 	}
-	b.at(2 * time.Second)
+	b.advanceTo(2 * time.Second)
 	names := map[string]bool{}
 	for _, pod := range byNode.Get("n2") {
 		names[pod.Name] = true
@@ -172,6 +172,6 @@ func BenchmarkLeaseUpdateThroughInformer(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		inf.event(api.WatchEvent{Type: api.Modified, Object: leases[i%len(leases)], Cause: 1})
+		inf.handleWatchEvent(api.WatchEvent{Type: api.Modified, Object: leases[i%len(leases)], Cause: 1})
 	}
 }

@@ -10,24 +10,24 @@ import (
 // Models the error logs of components (klog v2, structured). Leaves out: the line header, which names the source file.
 
 // errorLogEntry is a structured log line that reports an error.
-type complaint struct {
-	message string
-	err     error
-	more    []string
+type errorLogEntry struct {
+	message       string
+	err           error
+	keysAndValues []string
 }
 
 // LogError writes message and err to the log of process p, followed by alternating keys and values. The line is
 // formatted only when the log is read.
-func LogError(p *hardware.Process, message string, err error, more ...string) {
-	p.Log(&complaint{message, err, more})
+func LogError(p *hardware.Process, message string, err error, keysAndValues ...string) {
+	p.Log(&errorLogEntry{message, err, keysAndValues})
 }
 
 // String formats the log line.
-func (c *complaint) String() string {
+func (c *errorLogEntry) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%q err=%q", c.message, c.err.Error())
-	for i := 0; i < len(c.more); i += 2 {
-		fmt.Fprintf(&b, " %s=%q", c.more[i], c.more[i+1])
+	for i := 0; i < len(c.keysAndValues); i += 2 {
+		fmt.Fprintf(&b, " %s=%q", c.keysAndValues[i], c.keysAndValues[i+1])
 	}
 	return b.String()
 }

@@ -61,10 +61,10 @@ type Identity struct {
 
 // KubeconfigWith is like Kubeconfig but embeds certificates. The result also carries the parsed config, so that
 // ReadKubeconfig does not have to parse a different file for each of hundreds of machines.
-func KubeconfigWith(server, user string, id Identity) *hardware.Rendered {
-	config := ClientConfig{Server: server, Authority: id.Authority, Expires: endOf(id.Certificate)}
+func KubeconfigWith(server, user string, id Identity) *hardware.LazyText {
+	config := ClientConfig{Server: server, Authority: id.Authority, Expires: expiryOf(id.Certificate)}
 	config.User, config.Groups = id.Certificate.Owner()
-	return &hardware.Rendered{Of: config, Text: func() []byte {
+	return &hardware.LazyText{Value: config, Text: func() []byte {
 		encode := base64.StdEncoding.EncodeToString
 		text := string(Kubeconfig(server, user))
 		authority := hardware.Certificate{Subject: id.Authority, Issuer: id.Authority}
@@ -132,8 +132,8 @@ var ErrNoConfiguration = errors.New("invalid configuration: no configuration has
 // returns an error if the file is missing, is not valid YAML or lacks that context.
 func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 	content, _ := p.Machine().Disk().Read(p.HostPath(path)) // ReadFile below reports any error
-	if made, ok := content.(*hardware.Rendered); ok {
-		if config, ok := made.Of.(ClientConfig); ok {
+	if made, ok := content.(*hardware.LazyText); ok {
+		if config, ok := made.Value.(ClientConfig); ok {
 			return config, nil
 		}
 	}
@@ -156,7 +156,7 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 			if cluster.Name == context.Context.Cluster {
 				found := ClientConfig{Server: cluster.Cluster.Server, User: context.Context.User,
 					Authority: AuthorityOf(cluster.Cluster.Authority)}
-				config.identify(&found)
+				config.addCredentials(&found)
 				return found, nil
 			}
 		}
@@ -166,12 +166,12 @@ func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 }
 
 // addCredentials copies the user's token, or the identity and expiry of the user's certificate, into found.
-func (k *kubeconfig) identify(found *ClientConfig) {
+func (k *kubeconfig) addCredentials(found *ClientConfig) {
 	for _, u := range k.Users {
 		if u.Name != found.User {
 			continue
 		}
-		found.Expires = CertificateEnd(u.User.Certificate)
+		found.Expires = CertificateExpiry(u.User.Certificate)
 		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil { // a certificate takes precedence over a token
 			found.User, found.Groups = own.Owner()
 		} else if len(u.User.Certificate) == 0 {
@@ -187,12 +187,12 @@ func (k *kubeconfig) identify(found *ClientConfig) {
 
 // CertificateExpiry returns the expiry of a PEM-encoded certificate in Unix seconds, or 0 if it never expires or cannot
 // be parsed.
-func CertificateEnd(pem []byte) int64 {
+func CertificateExpiry(pem []byte) int64 {
 	own, _ := hardware.ParseCertificate(pem) // a missing certificate yields the zero time
-	return endOf(own)
+	return expiryOf(own)
 }
 
-func endOf(c hardware.Certificate) int64 {
+func expiryOf(c hardware.Certificate) int64 {
 	if c.NotAfter.IsZero() {
 		return 0
 	}

@@ -28,20 +28,20 @@ type LeaderElectionRecord struct {
 
 // lockState is the result of reading a lock.
 type lockState struct {
-	record  LeaderElectionRecord
-	second  LeaderElectionRecord // the record in a multiLock's secondary object
-	written sim.EventID          // trace event of the write that produced the record
-	found   bool
+	record     LeaderElectionRecord
+	secondary  LeaderElectionRecord // the record in a multiLock's secondary object
+	writeEvent sim.EventID          // trace event of the write that produced the record
+	found      bool
 }
 
 // equal compares two lock states as client-go does. client-go compares the records as JSON, where times have a
 // precision of one second.
-func (s *lockState) same(other *lockState) bool {
-	return s.found == other.found && s.record.inSeconds() == other.record.inSeconds() &&
-		s.second.inSeconds() == other.second.inSeconds()
+func (s *lockState) equal(other *lockState) bool {
+	return s.found == other.found && s.record.truncateToSeconds() == other.record.truncateToSeconds() &&
+		s.secondary.truncateToSeconds() == other.secondary.truncateToSeconds()
 }
 
-func (r LeaderElectionRecord) inSeconds() LeaderElectionRecord {
+func (r LeaderElectionRecord) truncateToSeconds() LeaderElectionRecord {
 	r.AcquireTime, r.RenewTime = r.AcquireTime.Truncate(time.Second), r.RenewTime.Truncate(time.Second)
 	return r
 }
@@ -49,18 +49,18 @@ func (r LeaderElectionRecord) inSeconds() LeaderElectionRecord {
 // requestLimit bounds a series of requests with a per-request timeout and an overall deadline. A deadline of never
 // means there is none.
 type requestLimit struct {
-	each time.Duration
-	end  sim.Time
+	timeout  time.Duration
+	deadline sim.Time
 }
 
 // timeoutAt returns the timeout for a request sent at now, or false if the deadline has passed.
-func (l requestLimit) from(now sim.Time) (time.Duration, bool) {
-	if l.end == never {
-		return l.each, true
+func (l requestLimit) timeoutAt(now sim.Time) (time.Duration, bool) {
+	if l.deadline == never {
+		return l.timeout, true
 	}
-	left := l.end.Sub(now)
-	if l.each >= 0 {
-		left = min(left, l.each)
+	left := l.deadline.Sub(now)
+	if l.timeout >= 0 {
+		left = min(left, l.timeout)
 	}
 	return left, left > 0
 }
@@ -102,9 +102,9 @@ func (c *LeaderElectionConfig) CheckLock() error {
 
 func newResourceLock(client api.Client, config *LeaderElectionConfig, identity string) (resourceLock, error) {
 	key := api.Key{Namespace: config.Namespace, Name: config.Name}
-	leases := &objectLock{client: client, key: key, of: api.Leases, read: leaseRecord, write: writeLease}
+	leases := &objectLock{client: client, key: key, resource: api.Leases, read: leaseRecord, write: writeLease}
 	annotated := func(r *api.Resource) *objectLock {
-		return &objectLock{client: client, key: key, of: r, read: annotationRecord, write: writeAnnotation}
+		return &objectLock{client: client, key: key, resource: r, read: annotationRecord, write: writeAnnotation}
 	}
 	switch config.ResourceLock {
 	case "endpoints":
@@ -121,12 +121,12 @@ func newResourceLock(client api.Client, config *LeaderElectionConfig, identity s
 
 // objectLock is a resourceLock that stores the record in a single object.
 type objectLock struct {
-	client api.Client
-	key    api.Key
-	of     *api.Resource
-	read   func(api.Object) LeaderElectionRecord
-	write  func(api.Object, LeaderElectionRecord)
-	last   api.Object
+	client   api.Client
+	key      api.Key
+	resource *api.Resource
+	read     func(api.Object) LeaderElectionRecord
+	write    func(api.Object, LeaderElectionRecord)
+	last     api.Object
 }
 
 func (l *objectLock) objects() []*objectLock { return []*objectLock{l} }
@@ -136,11 +136,11 @@ func (l *objectLock) object() api.Object {
 	if l.last != nil {
 		return l.last
 	}
-	return l.empty()
+	return l.newObject()
 }
 
-func (l *objectLock) empty() api.Object {
-	object := l.of.New()
+func (l *objectLock) newObject() api.Object {
+	object := l.resource.New()
 	object.SetNamespace(l.key.Namespace)
 	object.SetName(l.key.Name)
 	return object
@@ -159,18 +159,18 @@ func (l *objectLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
 		return lockState{}, err
 	}
 	l.last = object
-	return lockState{record: l.read(l.last), written: l.lastWrite(), found: true}, nil
+	return lockState{record: l.read(l.last), writeEvent: l.lastWrite(), found: true}, nil
 }
 
 func (l *objectLock) create(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
-	object := l.empty()
+	object := l.newObject()
 	l.write(object, record)
 	return l.send(p, api.Create, object, limit)
 }
 
 func (l *objectLock) update(p *sim.Proc, record LeaderElectionRecord, limit requestLimit) error {
 	if l.last == nil {
-		return fmt.Errorf("%s not initialized, call get or create first", l.of.Singular)
+		return fmt.Errorf("%s not initialized, call get or create first", l.resource.Singular)
 	}
 	object := api.Copy(l.last)
 	l.write(object, record)
@@ -186,12 +186,12 @@ func (l *objectLock) send(p *sim.Proc, verb api.Verb, object api.Object, limit r
 }
 
 func (l *objectLock) do(p *sim.Proc, verb api.Verb, object api.Object, limit requestLimit) (api.Object, error) {
-	within, ok := limit.from(p.Now())
+	within, ok := limit.timeoutAt(p.Now())
 	if !ok {
 		return nil, sim.ErrTimeout
 	}
-	answer, err := l.client.Do(p, &api.Request{Verb: verb, Resource: l.of, Namespace: l.key.Namespace, Name: l.key.Name,
-		Object: object, Within: within})
+	answer, err := l.client.Do(p, &api.Request{Verb: verb, Resource: l.resource, Namespace: l.key.Namespace, Name: l.key.Name,
+		Object: object, Timeout: within})
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +244,7 @@ func writeLease(object api.Object, record LeaderElectionRecord) {
 }
 
 // recordAnnotation is the JSON form of a LeaderElectionRecord in an annotation (resourcelock.LeaderElectionRecord).
-type annotation struct {
+type recordAnnotation struct {
 	HolderIdentity       string      `json:"holderIdentity"`
 	LeaseDurationSeconds int         `json:"leaseDurationSeconds"`
 	AcquireTime          metav1.Time `json:"acquireTime"`
@@ -253,7 +253,7 @@ type annotation struct {
 }
 
 func annotationRecord(object api.Object) LeaderElectionRecord {
-	var a annotation
+	var a recordAnnotation
 	text := object.GetAnnotations()[LeaderAnnotation]
 	if text == "" || json.Unmarshal([]byte(text), &a) != nil {
 		return LeaderElectionRecord{}
@@ -264,7 +264,7 @@ func annotationRecord(object api.Object) LeaderElectionRecord {
 }
 
 func writeAnnotation(object api.Object, record LeaderElectionRecord) {
-	text, err := json.Marshal(annotation{HolderIdentity: record.HolderIdentity,
+	text, err := json.Marshal(recordAnnotation{HolderIdentity: record.HolderIdentity,
 		LeaseDurationSeconds: int(record.LeaseDuration / time.Second), AcquireTime: metav1.NewTime(record.AcquireTime),
 		RenewTime: metav1.NewTime(record.RenewTime), LeaderTransitions: record.Transitions})
 	sim.Assert(err == nil, "a lock record cannot be written: %v", err)
@@ -302,7 +302,7 @@ func (l *multiLock) get(p *sim.Proc, limit requestLimit) (lockState, error) {
 	if err != nil {
 		return state, err
 	}
-	state.second = secondary.record
+	state.secondary = secondary.record
 	if state.record.HolderIdentity != secondary.record.HolderIdentity {
 		state.record.HolderIdentity = unknownLeader
 	}

@@ -16,15 +16,15 @@ import (
 )
 
 // useRelease makes candidates started from now on use the given minor release and its default lock type.
-func (c *contest) as(minor int) {
-	name, release := c.config.Name, c.release
+func (c *electionFixture) useRelease(minor int) {
+	name, release := c.config.Name, c.releaseOnTerm
 	c.config = DefaultLeaderElection(name, api.ReleaseOf(minor))
-	c.release = release
+	c.releaseOnTerm = release
 }
 
 // lockHolders returns the lock holder recorded in the Endpoints annotation and in the Lease. "-" means that the object
 // does not exist.
-func (c *contest) lockObjects() (endpoints, lease string) {
+func (c *electionFixture) lockHolders() (endpoints, lease string) {
 	endpoints, lease = "-", "-"
 	if e, ok := c.server.Get(api.Endpoints, "kube-system", "kube-controller-manager").(*corev1.Endpoints); ok {
 		endpoints = (LockHolder(e) + "    ")[:4]
@@ -36,7 +36,7 @@ func (c *contest) lockObjects() (endpoints, lease string) {
 }
 
 // leaders returns the machines whose candidate is acting as leader.
-func (c *contest) leaders() (names []string) {
+func (c *electionFixture) leaders() (names []string) {
 	for _, m := range c.dc.Machines() {
 		for _, p := range m.Processes() {
 			if elector, ok := p.View().(*LeaderElector); ok && elector.Leading() {
@@ -47,7 +47,7 @@ func (c *contest) leaders() (names []string) {
 	return names
 }
 
-func TestLockObjectsOfReleases(t *testing.T) {
+func TestEachReleaseUsesItsDefaultLockObjects(t *testing.T) {
 	for _, tc := range []struct {
 		minor            int
 		endpoints, lease string
@@ -60,11 +60,11 @@ func TestLockObjectsOfReleases(t *testing.T) {
 		{20, "-", "cp-1", []string{"Lease"}},
 		{36, "-", "cp-1", []string{"Lease"}},
 	} {
-		c := newContest(t, 1)
-		c.as(tc.minor)
-		c.join("cp-1")
-		c.at(5 * time.Second)
-		endpoints, lease := c.lockObjects()
+		c := newElectionFixture(t, 1)
+		c.useRelease(tc.minor)
+		c.startCandidate("cp-1")
+		c.advanceTo(5 * time.Second)
+		endpoints, lease := c.lockHolders()
 		assert.Equal(t, tc.endpoints, endpoints, "v1.%d", tc.minor)
 		assert.Equal(t, tc.lease, lease, "v1.%d", tc.minor)
 		var kinds []string
@@ -81,41 +81,41 @@ func TestLockObjectsOfReleases(t *testing.T) {
 // During an upgrade, candidates of two releases share a lock object: endpoints and endpointsleases share the Endpoints,
 // and endpointsleases and leases share the Lease. A candidate that uses both objects respects a holder that renews
 // either.
-func TestCandidatesOfNeighbouringReleasesNeverLeadTogether(t *testing.T) {
+func TestCandidatesOfAdjacentReleasesNeverLeadTogether(t *testing.T) {
 	for _, tc := range []struct{ first, second int }{{16, 17}, {17, 16}, {19, 20}, {20, 19}} {
-		c := newContest(t, 3)
-		c.as(tc.first)
-		first := c.join("cp-1")
-		c.at(2 * time.Second)
-		c.as(tc.second)
-		c.join("cp-2")
+		c := newElectionFixture(t, 3)
+		c.useRelease(tc.first)
+		first := c.startCandidate("cp-1")
+		c.advanceTo(2 * time.Second)
+		c.useRelease(tc.second)
+		c.startCandidate("cp-2")
 		for second := time.Duration(3); second < 90; second++ {
-			c.at(second * time.Second)
+			c.advanceTo(second * time.Second)
 			assert.Equal(t, []string{"cp-1"}, c.leaders(), "v1.%d, v1.%d", tc.first, tc.second)
 		}
 		first.Signal(hardware.SIGKILL)
-		c.at(120 * time.Second)
+		c.advanceTo(120 * time.Second)
 		assert.Equal(t, []string{"cp-2"}, c.leaders())
-		c.as(tc.first)
-		c.join("cp-1")
-		c.at(180 * time.Second)
+		c.useRelease(tc.first)
+		c.startCandidate("cp-1")
+		c.advanceTo(180 * time.Second)
 		assert.Equal(t, []string{"cp-2"}, c.leaders())
 	}
 }
 
 // A release that uses only a Lease never reads the Endpoints lock of an older release, so both candidates become
 // leader.
-func TestLeapFromEndpointsToLeasesHasTwoLeaders(t *testing.T) {
-	c := newContest(t, 4)
-	c.as(16)
-	c.join("cp-1")
-	c.as(20)
-	c.join("cp-2")
-	c.at(time.Minute)
+func TestSkippingMultiLockElectsTwoLeaders(t *testing.T) {
+	c := newElectionFixture(t, 4)
+	c.useRelease(16)
+	c.startCandidate("cp-1")
+	c.useRelease(20)
+	c.startCandidate("cp-2")
+	c.advanceTo(time.Minute)
 	assert.Equal(t, []string{"cp-1", "cp-2"}, c.leaders())
 }
 
-func TestLocksThatAReleaseRefuses(t *testing.T) {
+func TestUnsupportedLockTypesAreRejected(t *testing.T) {
 	for _, tc := range []struct {
 		minor      int
 		lock, want string
@@ -144,21 +144,21 @@ func TestLocksThatAReleaseRefuses(t *testing.T) {
 }
 
 // Since v1.27, candidates use the lease duration in the record. Before that, they use their own flag.
-func TestWhoseLeaseDurationCounts(t *testing.T) {
+func TestLeaseDurationComesFromRecordSinceV127(t *testing.T) {
 	for _, tc := range []struct {
 		minor     int
 		low, high time.Duration
 	}{{26, 5 * time.Second, 14 * time.Second}, {27, 60 * time.Second, 69 * time.Second}} {
-		c := newContest(t, 5)
-		c.as(tc.minor)
+		c := newElectionFixture(t, 5)
+		c.useRelease(tc.minor)
 		c.config.LeaseDuration = time.Minute
-		first := c.join("cp-1")
-		c.at(5 * time.Second)
-		c.as(tc.minor)
+		first := c.startCandidate("cp-1")
+		c.advanceTo(5 * time.Second)
+		c.useRelease(tc.minor)
 		c.config.LeaseDuration, c.config.RenewDeadline = 5*time.Second, 4*time.Second
 		c.config.RetryPeriod = 2 * time.Second
-		c.join("cp-2")
-		c.at(30 * time.Second)
+		c.startCandidate("cp-2")
+		c.advanceTo(30 * time.Second)
 		first.Signal(hardware.SIGKILL)
 		took := c.runUntil(func() bool { return c.holder() == "cp-2" }) - 30*time.Second
 		assert.True(t, took >= tc.low-2*time.Second && took <= tc.high, "v1.%d: %s", tc.minor, took)
@@ -166,19 +166,19 @@ func TestWhoseLeaseDurationCounts(t *testing.T) {
 }
 
 // Up to v1.13, an empty holder identity does not free the lock, so candidates wait for the full lease duration.
-func TestAnEmptyHolderIsFreeFromV114On(t *testing.T) {
+func TestEmptyHolderFreesLockSinceV114(t *testing.T) {
 	for minor, free := range map[int]bool{13: false, 14: true} { // any order: the two runs are independent
-		c := newContest(t, 6)
-		c.as(minor)
-		first := c.join("cp-1")
-		c.at(5 * time.Second)
+		c := newElectionFixture(t, 6)
+		c.useRelease(minor)
+		first := c.startCandidate("cp-1")
+		c.advanceTo(5 * time.Second)
 		first.Signal(hardware.SIGKILL)
 		lock := c.server.Get(api.Endpoints, "kube-system", "kube-controller-manager")
 		endpoints := lock.DeepCopyObject().(*corev1.Endpoints)
 		writeAnnotation(endpoints, LeaderElectionRecord{})
 		c.server.Put(endpoints)
-		c.at(30 * time.Second)
-		c.join("cp-2")
+		c.advanceTo(30 * time.Second)
+		c.startCandidate("cp-2")
 		took := c.runUntil(func() bool { return len(c.leaders()) > 0 }) - 30*time.Second
 		assert.Equal(t, free, took < time.Second, "v1.%d: %s", minor, took)
 	}
@@ -186,17 +186,17 @@ func TestAnEmptyHolderIsFreeFromV114On(t *testing.T) {
 
 // A write in flight at SIGTERM makes the leader's copy of the lock stale. v1.33 fails to release the lock, v1.34 reads
 // it first, and v1.37 also retries on conflict.
-func TestReleaseAfterAWriteUnderWay(t *testing.T) {
+func TestReleasingLockAfterConcurrentWrite(t *testing.T) {
 	for _, tc := range []struct {
 		minor    int
 		stale    bool // write the lock before the release starts, rather than between its read and its write
 		released bool
 	}{{33, true, false}, {34, true, true}, {36, false, false}, {37, false, true}} {
-		c := newContest(t, 7)
-		c.as(tc.minor)
-		c.release = true
-		p := c.join("cp-1")
-		c.at(5500 * time.Millisecond)
+		c := newElectionFixture(t, 7)
+		c.useRelease(tc.minor)
+		c.releaseOnTerm = true
+		p := c.startCandidate("cp-1")
+		c.advanceTo(5500 * time.Millisecond)
 		touch := func() {
 			lease := c.server.Get(api.Leases, "kube-system", "kube-controller-manager").DeepCopyObject().(api.Object)
 			lease.SetLabels(map[string]string{"touched": "yes"})
@@ -215,7 +215,7 @@ func TestReleaseAfterAWriteUnderWay(t *testing.T) {
 			}
 		}
 		p.Signal(hardware.SIGTERM)
-		c.at(6 * time.Second)
+		c.advanceTo(6 * time.Second)
 		require.False(t, p.Alive())
 		assert.Equal(t, tc.released, c.holder() == "", "v1.%d", tc.minor)
 	}
@@ -223,35 +223,35 @@ func TestReleaseAfterAWriteUnderWay(t *testing.T) {
 
 // A leader whose request hangs stops leading at its renew deadline, whatever the request timeout. Only v1.11 waits for
 // the response.
-func TestALeaderThatHangsLeavesAtItsDeadline(t *testing.T) {
+func TestLeaderWithHungRequestExitsAtRenewDeadline(t *testing.T) {
 	for minor, limit := range map[int]time.Duration{11: time.Minute, 12: 12100 * time.Millisecond,
 		21: 12100 * time.Millisecond, 36: 12100 * time.Millisecond} { // any order: the runs are independent
-		c := newContest(t, 8)
-		c.as(minor)
-		p := c.join("cp-1")
-		c.at(20 * time.Second)
+		c := newElectionFixture(t, 8)
+		c.useRelease(minor)
+		p := c.startCandidate("cp-1")
+		c.advanceTo(20 * time.Second)
 		c.server.Hang = func(*api.Request) bool { return true }
 		ended := c.kernel.Now()
-		c.at(ended.Duration() + 9900*time.Millisecond)
+		c.advanceTo(ended.Duration() + 9900*time.Millisecond)
 		assert.True(t, p.Alive())
-		c.at(ended.Duration() + limit)
+		c.advanceTo(ended.Duration() + limit)
 		assert.Equal(t, minor == 11, p.Alive(), "v1.%d", minor)
 	}
 }
 
 // The 10s renew deadline starts at the first failed renewal, up to 2s after the last successful one. In v1.11 it starts
 // at the last successful one.
-func TestALeaderThatIsRefusedLeavesAfterTenSeconds(t *testing.T) {
+func TestLeaderExitsAfterTenSecondsOfFailedRenewals(t *testing.T) {
 	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} { // any order: the runs are independent
-		c := newContest(t, 9)
-		c.as(minor)
-		p := c.join("cp-1")
-		c.at(20 * time.Second)
+		c := newElectionFixture(t, 9)
+		c.useRelease(minor)
+		p := c.startCandidate("cp-1")
+		c.advanceTo(20 * time.Second)
 		tries := 0
 		c.server.Fail = func(*api.Request) error { tries++; return errors.New("refused") }
 		var left sim.Time
 		p.Wait(c.kernel.Root(), func(hardware.ExitStatus) { left = c.kernel.Now() })
-		c.at(time.Minute)
+		c.advanceTo(time.Minute)
 		took := left.Duration() - 20*time.Second
 		assert.True(t, took >= 9999*time.Millisecond-early && took <= 12100*time.Millisecond-early, "v1.%d: %s", minor, took)
 		assert.GreaterOrEqual(t, tries, 5)

@@ -30,7 +30,7 @@ const (
 )
 
 // Scale returns the limit with its QPS and burst multiplied by the given factors.
-func (l RateLimit) Times(qps, burst int) RateLimit {
+func (l RateLimit) Scale(qps, burst int) RateLimit {
 	return RateLimit{QPS: l.QPS * PerThousand(qps), Burst: l.Burst * burst}
 }
 
@@ -81,18 +81,18 @@ func (l *limiter) take(r *api.Request) time.Duration {
 
 // tokenBucket allows an initial burst of requests and then one request per interval.
 type tokenBucket struct {
-	every time.Duration
-	burst int
-	paid  sim.Time // time at which the bucket will be full again
+	interval time.Duration
+	burst    int
+	fullAt   sim.Time // time at which the bucket will be full again
 }
 
 func newTokenBucket(limit RateLimit) *tokenBucket {
-	return &tokenBucket{burst: limit.Burst, every: 1000 * time.Second / time.Duration(limit.QPS)}
+	return &tokenBucket{burst: limit.Burst, interval: 1000 * time.Second / time.Duration(limit.QPS)}
 }
 
 func (b *tokenBucket) take(now sim.Time) time.Duration {
-	b.paid = max(b.paid, now).Add(b.every)
-	return max(b.paid.Sub(now)-time.Duration(b.burst)*b.every, 0)
+	b.fullAt = max(b.fullAt, now).Add(b.interval)
+	return max(b.fullAt.Sub(now)-time.Duration(b.burst)*b.interval, 0)
 }
 
 // Throttled returns a client with its own rate limit. It shares the connection of client, as clients do through
@@ -102,7 +102,7 @@ func Throttled(client api.Client, limit RateLimit) api.Client {
 		return client
 	}
 	limiter := newLimiter(client.Scope(), limit)
-	if other, ok := client.(*throttled); ok {
+	if other, ok := client.(*throttledClient); ok {
 		client = other.Client
 	}
 	if rest, ok := client.(*restClient); ok {
@@ -110,17 +110,17 @@ func Throttled(client api.Client, limit RateLimit) api.Client {
 		own.limiter = limiter
 		return &own
 	}
-	return &throttled{Client: client, limiter: limiter}
+	return &throttledClient{Client: client, limiter: limiter}
 }
 
 // throttledClient adds a rate limit to a client that is not a restClient.
-type throttled struct {
+type throttledClient struct {
 	api.Client
 	limiter *limiter
 }
 
 // Do waits for the rate limiter, sends the request and waits for the response.
-func (c *throttled) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
+func (c *throttledClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	if wait := c.limiter.take(r); wait > 0 {
 		p.Sleep(wait)
 	}
@@ -128,7 +128,7 @@ func (c *throttled) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 }
 
 // Start sends the request asynchronously as soon as the rate limiter allows.
-func (c *throttled) Start(r *api.Request, done func(*api.Response, error)) {
+func (c *throttledClient) Start(r *api.Request, done func(*api.Response, error)) {
 	if wait := c.limiter.take(r); wait > 0 {
 		c.Scope().After(wait, throttling, func() { c.Client.Start(r, done) })
 		return

@@ -21,15 +21,15 @@ import (
 
 const (
 	// Retry limit and delay for writing an Event (tools/record/event.go maxTriesPerEvent and defaultSleepDuration).
-	eventTries      = 12
-	eventRetryAfter = 10 * time.Second
+	maxTriesPerEvent = 12
+	eventRetryAfter  = 10 * time.Second
 	// maxQueuedEvents is the capacity of a recorder's queue (tools/record/event.go).
-	eventQueue = 1000
+	maxQueuedEvents = 1000
 	// Cache size and spam filter settings (tools/record/events_cache.go maxLruCacheEntries, defaultSpamBurst and
 	// defaultSpamQPS, which is one Event per 5 minutes).
-	eventCache     = 4096
-	eventSpamBurst = 25
-	eventSpamEvery = 300 * time.Second
+	eventCacheSize    = 4096
+	eventSpamBurst    = 25
+	eventSpamInterval = 300 * time.Second
 )
 
 // Event is a component's report about an object. It is recorded both as a Kubernetes Event and as a trace event.
@@ -48,30 +48,30 @@ type Event struct {
 // Recorder writes Kubernetes Events and trace events. It never blocks, and it drops Events if the API server stays
 // unavailable.
 type Recorder struct {
-	client    api.Client
-	component string
-	host      string
-	random    *sim.Stream
-	first     *pendingEvent // head of the queue of unsent Events
-	last      *pendingEvent
-	queued    int
-	known     map[uint64]knownEvent // Events seen before, by eventKey hash
-	order     []uint64              // the keys of known, oldest first
-	spam      map[uint64]sim.Time   // time at which each object's token bucket is full again, by object hash
-	now       func() time.Time
-	stamped   int64 // clock reading at the last Event, in nanoseconds
-	after     int64 // number of earlier Events with that same clock reading
-	apart     int64 // offset that separates this component's timestamps from those of other components
-	spares    *eventSpares
+	client        api.Client
+	component     string
+	host          string
+	random        *sim.Stream
+	first         *pendingEvent // head of the queue of unsent Events
+	last          *pendingEvent
+	queued        int
+	known         map[uint64]knownEvent // Events seen before, by eventKey hash
+	order         []uint64              // the keys of known, oldest first
+	spam          map[uint64]sim.Time   // time at which each object's token bucket is full again, by object hash
+	now           func() time.Time
+	lastNano      int64 // clock reading at the last Event, in nanoseconds
+	sameNanoCount int64 // number of earlier Events with that same clock reading
+	nanoOffset    int64 // offset that separates this component's timestamps from those of other components
+	pool          *eventPool
 }
 
 // eventPool recycles the memory of Events that have been written. All recorders of a simulation share it.
-type eventSpares struct {
-	writes  sim.Spares[eventWrite]
-	pending sim.Spares[pendingEvent]
+type eventPool struct {
+	writes  sim.FreeList[eventWrite]
+	pending sim.FreeList[pendingEvent]
 }
 
-type eventSparesKey struct{}
+type eventPoolKey struct{}
 
 // eventWrite holds an Event and the request that creates it in a single allocation.
 type eventWrite struct {
@@ -127,15 +127,15 @@ type pendingEvent struct {
 // NewRecorder returns a recorder whose Events name component as their source.
 func NewRecorder(client api.Client, component string) *Recorder {
 	scope := client.Scope()
-	spares := scope.Kernel().Memo(eventSparesKey{}, func() any { return new(eventSpares) })
-	return &Recorder{client: client, component: component, apart: int64(hashOf(component) % 1000),
-		spares: spares.(*eventSpares), random: scope.Rand(scope.Path() + "/events"),
+	pool := scope.Kernel().Memo(eventPoolKey{}, func() any { return new(eventPool) })
+	return &Recorder{client: client, component: component, nanoOffset: int64(hashOf(component) % 1000),
+		pool: pool.(*eventPool), random: scope.Rand(scope.Path() + "/events"),
 		known: map[uint64]knownEvent{}, spam: map[uint64]sim.Time{},
 		now: func() time.Time { return scope.Kernel().Wall(scope.Now()) }}
 }
 
 // WithHost sets the source host of the recorder's Events and the clock for their timestamps. It returns r.
-func (r *Recorder) On(host string, now func() time.Time) *Recorder {
+func (r *Recorder) WithHost(host string, now func() time.Time) *Recorder {
 	r.host, r.now = host, now
 	return r
 }
@@ -189,12 +189,12 @@ func (r *Recorder) enqueue(e *Event, cause sim.EventID) {
 	}
 	key := eventKey{resource: e.Resource, uid: e.Object.GetUID(), namespace: e.Object.GetNamespace(),
 		name: e.Object.GetName(), container: fieldPath(e), eventType: e.Type, reason: e.Reason, message: e.Message}
-	if r.queued >= eventQueue || r.isSpam(key.spamHash()) {
+	if r.queued >= maxQueuedEvents || r.isSpam(key.spamHash()) {
 		return
 	}
 	now := r.now()
-	known := r.remember(key.hash(), r.stamp(now.UnixNano()))
-	pending := r.spares.pending.Take()
+	known := r.remember(key.hash(), r.uniqueNano(now.UnixNano()))
+	pending := r.pool.pending.Get()
 	*pending = pendingEvent{eventKey: key, knownEvent: known, version: e.Object.GetResourceVersion(),
 		stamp: metav1.NewTime(now.Truncate(time.Second)), patch: known.count > 1, cause: cause}
 	r.queued++
@@ -208,13 +208,13 @@ func (r *Recorder) enqueue(e *Event, cause sim.EventID) {
 
 // uniqueNano returns the timestamp to use in an Event's name. It adds an offset to nano, because no two Events in a
 // real cluster occur in the same nanosecond.
-func (r *Recorder) stamp(nano int64) int64 {
-	if nano != r.stamped {
-		r.stamped, r.after = nano, 0
+func (r *Recorder) uniqueNano(nano int64) int64 {
+	if nano != r.lastNano {
+		r.lastNano, r.sameNanoCount = nano, 0
 	} else {
-		r.after++
+		r.sameNanoCount++
 	}
-	return nano + r.after + r.apart
+	return nano + r.sameNanoCount + r.nanoOffset
 }
 
 // remember counts an occurrence of the Event with the given hash and returns its updated cache entry.
@@ -223,7 +223,7 @@ func (r *Recorder) remember(hash uint64, nano int64) knownEvent {
 	if !before {
 		known.nano = nano
 		r.order = append(r.order, hash)
-		if len(r.order) > eventCache {
+		if len(r.order) > eventCacheSize {
 			delete(r.known, r.order[0])
 			r.order = r.order[1:]
 		}
@@ -263,11 +263,11 @@ func (r *Recorder) object(e *pendingEvent) corev1.Event {
 // EventSourceObjectSpamFilter).
 func (r *Recorder) isSpam(key uint64) bool {
 	now := r.client.Scope().Now()
-	paid := max(r.spam[key], now).Add(eventSpamEvery)
-	if paid.Sub(now) > eventSpamBurst*eventSpamEvery {
+	paid := max(r.spam[key], now).Add(eventSpamInterval)
+	if paid.Sub(now) > eventSpamBurst*eventSpamInterval {
 		return true
 	}
-	if len(r.spam) >= eventCache {
+	if len(r.spam) >= eventCacheSize {
 		for k, t := range r.spam { // any order: each expired entry is deleted independently
 			if t <= now {
 				delete(r.spam, k)
@@ -282,7 +282,7 @@ func (r *Recorder) isSpam(key uint64) bool {
 func (r *Recorder) send() {
 	e := r.first
 	e.tries++
-	w := r.spares.writes.Take()
+	w := r.pool.writes.Get()
 	request := &w.request
 	*request = api.Request{Verb: api.Create, Resource: api.Events, Namespace: e.objectNamespace()}
 	if e.patch {
@@ -296,20 +296,20 @@ func (r *Recorder) send() {
 	r.client.Scope().Kernel().Because(e.cause)
 	r.client.Start(request, func(_ *api.Response, err error) {
 		if err == nil { // the server no longer references the request
-			r.spares.writes.Give(w)
+			r.pool.writes.Put(w)
 		}
-		r.sent(e, err)
+		r.handleResult(e, err)
 	})
 }
 
-func (r *Recorder) sent(e *pendingEvent, err error) {
+func (r *Recorder) handleResult(e *pendingEvent, err error) {
 	switch {
 	case err == nil:
 	case e.patch && apierrors.IsNotFound(err):
 		e.patch = false
 		r.send()
 		return
-	case saidByServer(err), e.tries >= eventTries: // drop the Event: it was rejected or is out of retries
+	case isStatusError(err), e.tries >= maxTriesPerEvent: // drop the Event: it was rejected or is out of retries
 	default:
 		wait := eventRetryAfter
 		if e.tries == 1 { // jitter the first retry so that clients do not all hit a recovering API server at once (tools/record recordToSink)
@@ -319,7 +319,7 @@ func (r *Recorder) sent(e *pendingEvent, err error) {
 		return
 	}
 	r.first = e.next
-	r.spares.pending.Give(e)
+	r.pool.pending.Put(e)
 	r.queued--
 	if r.queued > 0 {
 		r.send()

@@ -9,7 +9,7 @@ import (
 	"ksim/sim/api"
 )
 
-func TestRecorderRemembersTheLatestKinds(t *testing.T) {
+func TestRecorderCacheEvictsOldestEvent(t *testing.T) {
 	r := &Recorder{known: map[uint64]knownEvent{}}
 	hash := func(i int) uint64 {
 		key := eventKey{resource: api.Pods, name: "web", message: strconv.Itoa(i)}
@@ -17,16 +17,16 @@ func TestRecorderRemembersTheLatestKinds(t *testing.T) {
 	}
 	require.Equal(t, knownEvent{nano: 1, count: 1}, r.remember(hash(0), 1))
 	require.Equal(t, knownEvent{nano: 1, count: 2}, r.remember(hash(0), 2))
-	for i := range eventCache {
+	for i := range eventCacheSize {
 		r.remember(hash(i+1), 3)
 	}
-	require.Len(t, r.order, eventCache)
-	require.Len(t, r.known, eventCache)
-	require.Equal(t, knownEvent{nano: 3, count: 2}, r.remember(hash(eventCache), 4))
+	require.Len(t, r.order, eventCacheSize)
+	require.Len(t, r.known, eventCacheSize)
+	require.Equal(t, knownEvent{nano: 3, count: 2}, r.remember(hash(eventCacheSize), 4))
 	require.Equal(t, knownEvent{nano: 5, count: 1}, r.remember(hash(0), 5), "the oldest was forgotten")
 }
 
-func TestEventsOfDifferentTextsHaveDifferentHashes(t *testing.T) {
+func TestDifferentEventKeysHaveDifferentHashes(t *testing.T) {
 	a := eventKey{resource: api.Pods, namespace: "a", name: "b"}
 	b := eventKey{resource: api.Pods, namespace: "b", name: "a"}
 	c := eventKey{resource: api.Pods, namespace: "b", name: "a", message: "x"}
@@ -36,7 +36,7 @@ func TestEventsOfDifferentTextsHaveDifferentHashes(t *testing.T) {
 	require.Equal(t, b.spamHash(), c.spamHash())
 }
 
-func TestNamesOfEventsAreWrittenInOnePiece(t *testing.T) {
+func TestEventNameTakesOneAllocation(t *testing.T) {
 	e := &pendingEvent{eventKey: eventKey{name: "web-1"}, knownEvent: knownEvent{nano: 0x188672bea15978e8}}
 	require.Equal(t, "web-1.188672bea15978e8", e.objectName())
 	require.Equal(t, 1.0, testing.AllocsPerRun(100, func() { _ = e.objectName() }))

@@ -10,28 +10,28 @@ import (
 // renewed, so the datacenter quiesces the candidate and the polls are skipped. On waking, the candidate reconstructs
 // what they would have observed.
 type standby struct {
-	kernel  *sim.Kernel
-	renewed sim.Time // time of the last poll that found the lock renewed by its holder
-	woken   sim.Signal
-	resumed sim.Time
-	looked  sim.Time // time of the last skipped poll
+	kernel          *sim.Kernel
+	renewalSeenAt   sim.Time // time of the last poll that found the lock renewed by its holder
+	woken           sim.Signal
+	resumedAt       sim.Time
+	lastSkippedPoll sim.Time // time of the last skipped poll
 }
 
 // Resume wakes the candidate, which continues polling on its original schedule.
 func (s *standby) Resume() {
-	s.resumed = s.kernel.Now()
+	s.resumedAt = s.kernel.Now()
 	s.woken.Broadcast()
 }
 
 // waitForNextPoll waits between two polls of the lock (wait.JitterUntil). began is the start time of the previous poll.
-func (le *LeaderElector) untilNextLook(p *sim.Proc, began sim.Time) {
+func (le *LeaderElector) waitForNextPoll(p *sim.Proc, began sim.Time) {
 	pause := func() time.Duration { return le.random.Jitter(le.config.RetryPeriod, jitterPerMille) }
 	s, ended := &le.standby, p.Now()
 	next := ended.Add(pause())
-	if s.renewed == ended && le.process.Machine().Datacenter().Rest(s) {
+	if s.renewalSeenAt == ended && le.process.Machine().Datacenter().Quiesce(s) {
 		s.woken.Wait(p, sim.Forever)
-		for took := ended.Sub(began); next.Add(took) <= s.resumed; next = s.looked.Add(pause()) {
-			s.looked = next.Add(took)
+		for took := ended.Sub(began); next.Add(took) <= s.resumedAt; next = s.lastSkippedPoll.Add(pause()) {
+			s.lastSkippedPoll = next.Add(took)
 		}
 	}
 	p.Sleep(next.Sub(p.Now()))
@@ -40,17 +40,17 @@ func (le *LeaderElector) untilNextLook(p *sim.Proc, began sim.Time) {
 // observeChange records that the lock has changed since the last poll. A renewal that a skipped poll would have seen
 // counts as observed at that poll. A record older than the last one read was restored from a snapshot and counts as
 // new.
-func (s *standby) saw(le *LeaderElector, now *lockState) {
+func (s *standby) observeChange(le *LeaderElector, state *lockState) {
 	var written sim.Time // 0 if unknown, as for a write that was applied after its client gave up
-	if now.written > 0 {
-		written = s.kernel.Trace().Event(now.written).T
+	if state.writeEvent > 0 {
+		written = s.kernel.Trace().Event(state.writeEvent).T
 	}
-	fresh := now.written > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod // an older renewal may be the last one of a dead holder
-	if holder := now.record.HolderIdentity; fresh && holder != "" && holder == le.read.record.HolderIdentity {
-		s.renewed = s.kernel.Now()
+	fresh := state.writeEvent > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod // an older renewal may be the last one of a dead holder
+	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastRead.record.HolderIdentity {
+		s.renewalSeenAt = s.kernel.Now()
 	}
-	if s.looked > 0 && now.written > le.seenBy && written <= s.looked {
-		le.observedAt = s.looked
+	if s.lastSkippedPoll > 0 && state.writeEvent > le.observedWrite && written <= s.lastSkippedPoll {
+		le.observedAt = s.lastSkippedPoll
 	}
-	s.looked = 0 // any later change was written after this poll
+	s.lastSkippedPoll = 0 // any later change was written after this poll
 }

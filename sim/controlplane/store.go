@@ -13,17 +13,17 @@ type Key = api.Key
 // order, except that deletions move them, so the order is arbitrary but deterministic. It corresponds to client-go's
 // ThreadSafeStore (tools/cache/store.go, v0.36).
 type Store[T api.Object] struct {
-	byKey   map[Key]*entry[T]
-	all     bucket[T]
-	indexes []*Index[T]
-	fresh   []entry[T]  // unused entries, allocated in bulk
-	free    []*entry[T] // entries of removed objects, available for reuse
-	tallies []func(object T, sign int)
+	byKey        map[Key]*entry[T]
+	all          bucket[T]
+	indexes      []*Index[T]
+	preallocated []entry[T]  // unused entries, allocated in bulk
+	free         []*entry[T] // entries of removed objects, available for reuse
+	tallies      []func(object T, sign int)
 }
 
 // Index looks up the objects of a Store by one property, such as pods by node name.
 type Index[T api.Object] struct {
-	of      func(T) string
+	valueOf func(T) string
 	number  int
 	buckets map[string]*bucket[T]
 }
@@ -34,14 +34,14 @@ type bucket[T api.Object] struct {
 }
 
 type entry[T api.Object] struct {
-	object T
-	at     int        // position in Store.all
-	places []place[T] // position in each index, by index number
+	object   T
+	position int            // position in Store.all
+	slots    []indexSlot[T] // position in each index, by index number
 }
 
-type place[T api.Object] struct {
-	in *bucket[T] // nil if the object is not in this index
-	at int
+type indexSlot[T api.Object] struct {
+	bucket   *bucket[T] // nil if the object is not in this index
+	position int
 }
 
 func newStore[T api.Object]() *Store[T] { return &Store[T]{byKey: map[Key]*entry[T]{}} }
@@ -69,13 +69,13 @@ func (s *Store[T]) At(i int) T { return s.all.entries[i].object }
 func (s *Store[T]) List() []T { return s.all.objects() }
 
 // Index adds an index to the store. valueOf returns the value under which an object is indexed, or "" to leave it out.
-func (s *Store[T]) Index(of func(T) string) *Index[T] {
-	index := &Index[T]{of: of, number: len(s.indexes), buckets: map[string]*bucket[T]{}}
+func (s *Store[T]) Index(valueOf func(T) string) *Index[T] {
+	index := &Index[T]{valueOf: valueOf, number: len(s.indexes), buckets: map[string]*bucket[T]{}}
 	s.indexes = append(s.indexes, index)
-	s.fresh, s.free = nil, nil // these entries have no slot for the new index
+	s.preallocated, s.free = nil, nil // these entries have no slot for the new index
 	for _, e := range s.all.entries {
-		e.places = append(e.places, place[T]{})
-		index.put(e, of(e.object))
+		e.slots = append(e.slots, indexSlot[T]{})
+		index.put(e, valueOf(e.object))
 	}
 	return index
 }
@@ -107,10 +107,10 @@ func (index *Index[T]) Len(value string) int {
 }
 
 // Values returns the index values for which match returns true, sorted.
-func (index *Index[T]) Values(is func(string) bool) []string {
+func (index *Index[T]) Values(match func(string) bool) []string {
 	var values []string
 	for value := range index.buckets { // any order: sorted below
-		if is(value) {
+		if match(value) {
 			values = append(values, value)
 		}
 	}
@@ -133,11 +133,11 @@ func (s *Store[T]) set(object T) (old T, had bool) {
 	s.tally(object, 1)
 	if e == nil {
 		e = s.newEntry()
-		e.object, e.at = object, len(s.all.entries)
+		e.object, e.position = object, len(s.all.entries)
 		s.byKey[key] = e
 		s.all.entries = append(s.all.entries, e)
 		for _, index := range s.indexes {
-			index.put(e, index.of(object))
+			index.put(e, index.valueOf(object))
 		}
 		return old, false
 	}
@@ -145,7 +145,7 @@ func (s *Store[T]) set(object T) (old T, had bool) {
 	s.tally(old, -1)
 	e.object = object
 	for _, index := range s.indexes {
-		if after := index.of(object); index.value(e) != after {
+		if after := index.valueOf(object); index.value(e) != after {
 			index.drop(e)
 			index.put(e, after)
 		}
@@ -161,18 +161,18 @@ func (s *Store[T]) newEntry() *entry[T] {
 		s.free = s.free[:n-1]
 		return e
 	}
-	if len(s.fresh) == 0 {
+	if len(s.preallocated) == 0 {
 		n := min(max(len(s.byKey), 1), 1<<7)
-		s.fresh = make([]entry[T], n)
+		s.preallocated = make([]entry[T], n)
 		if width := len(s.indexes); width > 0 {
-			places := make([]place[T], n*width)
-			for i := range s.fresh {
-				s.fresh[i].places = places[i*width : (i+1)*width : (i+1)*width]
+			places := make([]indexSlot[T], n*width)
+			for i := range s.preallocated {
+				s.preallocated[i].slots = places[i*width : (i+1)*width : (i+1)*width]
 			}
 		}
 	}
-	e := &s.fresh[0]
-	s.fresh = s.fresh[1:]
+	e := &s.preallocated[0]
+	s.preallocated = s.preallocated[1:]
 	return e
 }
 
@@ -186,14 +186,14 @@ func (s *Store[T]) remove(key Key) (old T, had bool) {
 	delete(s.byKey, key)
 	last := len(s.all.entries) - 1
 	moved := s.all.entries[last]
-	s.all.entries[e.at], moved.at = moved, e.at
+	s.all.entries[e.position], moved.position = moved, e.position
 	s.all.entries[last] = nil
 	s.all.entries = s.all.entries[:last]
 	for _, index := range s.indexes {
 		index.drop(e)
 	}
 	old = e.object
-	*e = entry[T]{places: e.places}
+	*e = entry[T]{slots: e.slots}
 	s.free = append(s.free, e)
 	return old, true
 }
@@ -207,32 +207,32 @@ func (index *Index[T]) put(e *entry[T], value string) {
 		b = &bucket[T]{value: value}
 		index.buckets[value] = b
 	}
-	e.places[index.number] = place[T]{b, len(b.entries)}
+	e.slots[index.number] = indexSlot[T]{b, len(b.entries)}
 	b.entries = append(b.entries, e)
 }
 
 // value returns the value under which e is currently indexed. It reads the bucket, because recomputing the value from
 // the old object would likely cause a CPU cache miss.
 func (index *Index[T]) value(e *entry[T]) string {
-	if b := e.places[index.number].in; b != nil {
+	if b := e.slots[index.number].bucket; b != nil {
 		return b.value
 	}
 	return ""
 }
 
 func (index *Index[T]) drop(e *entry[T]) {
-	at := e.places[index.number]
-	if at.in == nil {
+	at := e.slots[index.number]
+	if at.bucket == nil {
 		return
 	}
-	last := len(at.in.entries) - 1
-	moved := at.in.entries[last]
-	at.in.entries[at.at] = moved
-	moved.places[index.number].at = at.at
-	at.in.entries[last] = nil
-	at.in.entries = at.in.entries[:last]
-	e.places[index.number] = place[T]{}
+	last := len(at.bucket.entries) - 1
+	moved := at.bucket.entries[last]
+	at.bucket.entries[at.position] = moved
+	moved.slots[index.number].position = at.position
+	at.bucket.entries[last] = nil
+	at.bucket.entries = at.bucket.entries[:last]
+	e.slots[index.number] = indexSlot[T]{}
 	if last == 0 {
-		delete(index.buckets, at.in.value)
+		delete(index.buckets, at.bucket.value)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // RateLimits determines how long a WorkQueue waits before retrying a failed key.
 type RateLimits struct {
 	Base, Max time.Duration // the per-key delay is Base * 2^failures, capped at Max
-	Every     time.Duration // minimum interval between retries across all keys once Burst is used up; 0 means no limit
+	Interval  time.Duration // minimum interval between retries across all keys once Burst is used up; 0 means no limit
 	Burst     int64
 }
 
@@ -20,18 +20,18 @@ type RateLimits struct {
 // 5ms to 1000s, and an overall limit of 10 per second with a burst of 100 (util/workqueue/default_rate_limiters.go,
 // v0.36).
 func DefaultRateLimits() RateLimits {
-	return RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second, Every: 100 * time.Millisecond, Burst: 100}
+	return RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second, Interval: 100 * time.Millisecond, Burst: 100}
 }
 
 // WorkQueue holds the keys that a controller has yet to sync. Adding a key that is already queued has no effect. A key
 // added while it is being synced is synced again afterward.
 type WorkQueue[K comparable] struct {
-	scope    *sim.Scope
-	limits   RateLimits
-	order    []K
-	items    map[K]*queueItem
-	failures map[K]int
-	paidTo   sim.Time // time at which the overall token bucket will be full again
+	scope        *sim.Scope
+	limits       RateLimits
+	order        []K
+	items        map[K]*queueItem
+	failures     map[K]int
+	bucketFullAt sim.Time // time at which the overall token bucket will be full again
 
 	workers, busy int
 	name          string
@@ -116,7 +116,7 @@ func (q *WorkQueue[K]) AddAfter(key K, d time.Duration) {
 }
 
 // AddRateLimited counts a failure for key and queues it after the delay given by the rate limits.
-func (q *WorkQueue[K]) AddRateLimited(key K) { q.AddAfter(key, q.limit(key)) }
+func (q *WorkQueue[K]) AddRateLimited(key K) { q.AddAfter(key, q.nextDelay(key)) }
 
 // Forget resets the failure count of key.
 func (q *WorkQueue[K]) Forget(key K) { delete(q.failures, key) }
@@ -124,17 +124,17 @@ func (q *WorkQueue[K]) Forget(key K) { delete(q.failures, key) }
 // NumRequeues returns how many times AddRateLimited was called for key since the last Forget.
 func (q *WorkQueue[K]) NumRequeues(key K) int { return q.failures[key] }
 
-func (q *WorkQueue[K]) limit(key K) time.Duration {
+func (q *WorkQueue[K]) nextDelay(key K) time.Duration {
 	failed := q.failures[key]
 	q.failures[key] = failed + 1
 	delay := q.limits.Max
 	if failed < 40 && q.limits.Base<<failed>>failed == q.limits.Base { // guard against overflow
 		delay = min(q.limits.Base<<failed, q.limits.Max)
 	}
-	if q.limits.Every > 0 {
+	if q.limits.Interval > 0 {
 		now := q.scope.Now()
-		q.paidTo = max(q.paidTo, now).Add(q.limits.Every)
-		delay = max(delay, q.paidTo.Sub(now)-time.Duration(q.limits.Burst)*q.limits.Every)
+		q.bucketFullAt = max(q.bucketFullAt, now).Add(q.limits.Interval)
+		delay = max(delay, q.bucketFullAt.Sub(now)-time.Duration(q.limits.Burst)*q.limits.Interval)
 	}
 	return delay
 }

@@ -13,8 +13,8 @@ import (
 	"ksim/sim"
 )
 
-func TestFailedKeyComesBackAfterDoublingDelays(t *testing.T) {
-	b := newBench(t)
+func TestFailedKeyIsRetriedWithExponentialBackoff(t *testing.T) {
+	b := newFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	var at []time.Duration
 	q.RunRetrying("test", 1, 0, func(p *sim.Proc, _ string) error {
@@ -22,7 +22,7 @@ func TestFailedKeyComesBackAfterDoublingDelays(t *testing.T) {
 		return errors.New("no")
 	})
 	q.Add("a")
-	b.at(time.Second)
+	b.advanceTo(time.Second)
 	want := []time.Duration{0, 5, 15, 35, 75, 155, 315, 635}
 	for i := range want {
 		want[i] *= time.Millisecond
@@ -30,35 +30,35 @@ func TestFailedKeyComesBackAfterDoublingDelays(t *testing.T) {
 	assert.Equal(t, want, at)
 }
 
-func TestRateLimitIsCappedAndForgotten(t *testing.T) {
-	b := newBench(t)
+func TestRetryDelayIsCappedAndResetByForget(t *testing.T) {
+	b := newFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), RateLimits{Base: 5 * time.Millisecond, Max: 1000 * time.Second})
 	for range 50 {
-		assert.LessOrEqual(t, q.limit("a"), 1000*time.Second)
+		assert.LessOrEqual(t, q.nextDelay("a"), 1000*time.Second)
 	}
-	assert.Equal(t, 1000*time.Second, q.limit("a"))
+	assert.Equal(t, 1000*time.Second, q.nextDelay("a"))
 	q.Forget("a")
-	assert.Equal(t, 5*time.Millisecond, q.limit("a"))
+	assert.Equal(t, 5*time.Millisecond, q.nextDelay("a"))
 }
 
 // Across all keys, the first 100 retries are not throttled. After that, the limit is 10 per second.
 func TestOverallBucketLimitsRetriesOfManyKeys(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	var last time.Duration
 	for i := range 120 {
-		last = q.limit(fmt.Sprint(i))
+		last = q.nextDelay(fmt.Sprint(i))
 	}
 	assert.Equal(t, 2*time.Second, last)
 }
 
 func TestKeyDroppedAfterMaxRetries(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	q := NewWorkQueue[string](b.client.Scope(), DefaultRateLimits())
 	tries := 0
 	q.RunRetrying("test", 1, 15, func(*sim.Proc, string) error { tries++; return errors.New("no") })
 	q.Add("a")
-	b.at(time.Hour)
+	b.advanceTo(time.Hour)
 	assert.Equal(t, 16, tries)
 	assert.True(t, q.Idle())
 }
@@ -106,7 +106,7 @@ func TestWorkQueueProperties(t *testing.T) {
 }
 
 func TestSlowStartStopsAfterTheFirstFailedBatch(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	var called []int
 	var succeeded int
 	b.kernel.Root().Go("test", func(p *sim.Proc) {
@@ -119,13 +119,13 @@ func TestSlowStartStopsAfterTheFirstFailedBatch(t *testing.T) {
 			return nil
 		})
 	})
-	b.at(time.Second)
+	b.advanceTo(time.Second)
 	assert.Equal(t, []int{0, 1, 2, 3, 4, 5, 6}, called)
 	assert.Equal(t, 6, succeeded)
 }
 
-func TestExpectationsHoldBackUntilSeenOrFiveMinutes(t *testing.T) {
-	b := newBench(t)
+func TestExpectationsAreSatisfiedWhenObservedOrExpired(t *testing.T) {
+	b := newFixture(t)
 	x := NewExpectations(b.kernel)
 	owner, pod := Key{Namespace: "default", Name: "rs"}, Key{Namespace: "default", Name: "rs-1"}
 	x.ExpectCreations(owner, 2)
@@ -139,6 +139,6 @@ func TestExpectationsHoldBackUntilSeenOrFiveMinutes(t *testing.T) {
 	x.DeletionObserved(owner, pod)
 	assert.True(t, x.Satisfied(owner))
 	x.ExpectCreations(owner, 1)
-	b.at(5*time.Minute + time.Second)
+	b.advanceTo(5*time.Minute + time.Second)
 	assert.True(t, x.Satisfied(owner))
 }

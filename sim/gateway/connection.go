@@ -11,32 +11,32 @@ import (
 
 // Connection is the simulated counterpart of a real client's TCP connection.
 type Connection struct {
-	Number  int
-	Address string            // the simulated address that the client dialed
-	Process *hardware.Process // simulated process that represents the client; exits when the connection ends
-	Conn    *hardware.Conn    // nil until the dial has completed
-	clients *Clients
-	handle  Handler
-	calls   []*Call     // calls in progress, oldest first
-	began   sim.EventID // trace event of the first request in the connection's latest Change
-	changed sim.Time    // time of the connection's most recent mutating request
-	silent  bool        // the server has accepted the connection but is not serving yet
+	Number           int
+	Address          string            // the simulated address that the client dialed
+	Process          *hardware.Process // simulated process that represents the client; exits when the connection ends
+	Conn             *hardware.Conn    // nil until the dial has completed
+	clients          *Clients
+	handler          Handler
+	calls            []*Call     // calls in progress, oldest first
+	changeStart      sim.EventID // trace event of the first request in the connection's latest Change
+	lastChangeTime   sim.Time    // time of the connection's most recent mutating request
+	awaitingGreeting bool        // the server has accepted the connection but is not serving yet
 }
 
 func (cs *Clients) connect(m *Message) {
 	c := &Connection{Number: m.Connection, Address: m.Address, clients: cs}
 	cs.open = append(cs.open, c)
-	c.Process = cs.machine.Visit("client", func(p *hardware.Process) {
+	c.Process = cs.machine.StartHidden("client", func(p *hardware.Process) {
 		p.Dial(m.Address, sim.Forever, func(conn *hardware.Conn, err error) {
 			c.Conn = conn
 			if err != nil {
-				c.connected(err)
+				c.notifyConnected(err)
 				c.close()
 				return
 			}
-			c.handle = cs.protocols[m.API](c)
-			if !c.silent {
-				c.connected(nil)
+			c.handler = cs.protocols[m.API](c)
+			if !c.awaitingGreeting {
+				c.notifyConnected(nil)
 			}
 		})
 	})
@@ -47,7 +47,7 @@ func (cs *Clients) connect(m *Message) {
 	c.Process.Scope().OnKill(func() { c.Lost(hardware.ErrReset) })
 }
 
-func (c *Connection) connected(err error) {
+func (c *Connection) notifyConnected(err error) {
 	if peer := c.clients.Peer; peer != nil {
 		peer.Connected(c.Number, err)
 	}
@@ -55,12 +55,12 @@ func (c *Connection) connected(err error) {
 
 // AwaitGreeting lets a Protocol delay the client's handshake until the returned function is called. In the meantime, a
 // client with several endpoints uses the others.
-func (c *Connection) AwaitGreeting() (greeted func()) {
-	c.silent = true
+func (c *Connection) AwaitGreeting() (done func()) {
+	c.awaitingGreeting = true
 	return func() {
-		c.silent = false
-		if c.handle != nil { // If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
-			c.connected(nil)
+		c.awaitingGreeting = false
+		if c.handler != nil { // If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
+			c.notifyConnected(nil)
 		}
 	}
 }
@@ -85,17 +85,17 @@ func (c *Connection) close() bool {
 	return true
 }
 
-func (c *Connection) begin(m *Message) {
-	if c.handle == nil || c.silent { // only a hand-written recording sends a request before it is connected
+func (c *Connection) startCall(m *Message) {
+	if c.handler == nil || c.awaitingGreeting { // only a hand-written recording sends a request before it is connected
 		return
 	}
 	call := &Call{Message: m, connection: c, scope: c.Process.Scope().Child("call")}
-	if m.Streams {
-		call.more = sim.NewQueue[*Message](c.Process.Kernel())
+	if m.Streaming {
+		call.bodyMessages = sim.NewQueue[*Message](c.Process.Kernel())
 	}
 	c.calls = append(c.calls, call)
 	call.scope.Go("request", func(p *sim.Proc) {
-		err := c.handle(p, call)
+		err := c.handler(p, call)
 		if peer := call.peer(); peer != nil {
 			peer.End(c.Number, m.Call, call.Trailer, err)
 		}
@@ -103,7 +103,7 @@ func (c *Connection) begin(m *Message) {
 	})
 }
 
-func (c *Connection) find(number int) *Call {
+func (c *Connection) findCall(number int) *Call {
 	for _, call := range c.calls {
 		if call.Call == number {
 			return call
@@ -113,30 +113,30 @@ func (c *Connection) find(number int) *Call {
 }
 
 // WaitKind describes what a client is waiting for. At speed 0, virtual time advances only while a client is waiting.
-type Wait int
+type WaitKind int
 
 // The possible values of WaitKind.
 const (
-	ForAnswer  Wait = iota // the client is waiting for the server's response
-	ForChange              // the client is waiting for one object to change, as kubectl wait does
-	ForNothing             // the client only listens, as an informer does
+	WaitForResponse WaitKind = iota // the client is waiting for the server's response
+	WaitForChange                   // the client is waiting for one object to change, as kubectl wait does
+	NotWaiting                      // the client only listens, as an informer does
 )
 
 // Call is one request and its response.
 type Call struct {
-	*Message          // the request
-	Waits      Wait   // what the client is waiting for; updated by streaming handlers
-	Trailer    Header // sent to the client when the handler returns
-	connection *Connection
-	scope      *sim.Scope
-	more       *sim.Queue[*Message] // Send and Finish messages of a streaming request; nil once the body is complete
+	*Message              // the request
+	Waiting      WaitKind // what the client is waiting for; updated by streaming handlers
+	Trailer      Header   // sent to the client when the handler returns
+	connection   *Connection
+	scope        *sim.Scope
+	bodyMessages *sim.Queue[*Message] // Send and Finish messages of a streaming request; nil once the body is complete
 }
 
 func (c *Call) receive(m *Message) {
-	if m.Does == Cancel {
+	if m.Action == Cancel {
 		c.end()
-	} else if c.more != nil {
-		c.more.Put(m)
+	} else if c.bodyMessages != nil {
+		c.bodyMessages.Put(m)
 	}
 }
 
@@ -155,12 +155,12 @@ func (c *Call) peer() Peer {
 
 // Next waits for the next chunk of a streaming request body; ok is false once the client has finished sending.
 func (c *Call) Next(p *sim.Proc) (data string, ok bool) {
-	if c.more == nil {
+	if c.bodyMessages == nil {
 		return "", false
 	}
-	m, ok := c.more.Get(p, sim.Forever)
-	if !ok || m.Does == Finish {
-		c.more = nil
+	m, ok := c.bodyMessages.Get(p, sim.Forever)
+	if !ok || m.Action == Finish {
+		c.bodyMessages = nil
 		return "", false
 	}
 	return m.Body, true
@@ -168,10 +168,10 @@ func (c *Call) Next(p *sim.Proc) (data string, ok bool) {
 
 // HasPeer reports whether a real client will receive the response. If not, a handler may skip encoding it, but must
 // still have the same effect on the simulation.
-func (c *Call) Heard() bool { return c.peer() != nil }
+func (c *Call) HasPeer() bool { return c.peer() != nil }
 
 // WriteHeader sends the status code and header of the response.
-func (c *Call) Head(status int, header Header) {
+func (c *Call) WriteHeader(status int, header Header) {
 	if peer := c.peer(); peer != nil {
 		peer.Head(c.Connection, c.Call, status, header)
 	}
@@ -210,26 +210,26 @@ func (c *Call) Client() string {
 // quick succession; Change records the first.
 type Change struct {
 	Request *Message
-	Says    string // for example, "kubectl: delete pod/default/web"
+	Summary string // for example, "kubectl: delete pod/default/web"
 }
 
 // changeGap is how long a connection must go without a mutating request before the next one starts a new Change. A
 // heuristic: it exceeds the 2s between leader election Lease renewals, which are not user actions.
-const pause = 5 * time.Second
+const changeGap = 5 * time.Second
 
 // RecordChange emits a trace event for a mutating request and makes it the cause of what follows. request is a short
 // description, such as "delete pod/default/web".
-func (c *Call) Changes(request string) {
+func (c *Call) RecordChange(request string) {
 	e := sim.Event{Level: sim.Fault, Reason: "ClientRequest", Object: "client/" + c.Client(), Message: request}
 	e.Name = c.Client() + ": " + request
 	conn, kernel := c.connection, c.scope.Kernel()
-	if conn.began != 0 && kernel.Now().Sub(conn.changed) < pause {
-		e.Since = conn.began
+	if conn.changeStart != 0 && kernel.Now().Sub(conn.lastChangeTime) < changeGap {
+		e.Since = conn.changeStart
 	}
 	id := c.scope.Emit(e)
-	conn.changed = kernel.Now()
+	conn.lastChangeTime = kernel.Now()
 	if e.Since == 0 {
-		conn.began = id
+		conn.changeStart = id
 		conn.clients.Changes = append(conn.clients.Changes, Change{c.Message, e.Name})
 	}
 	kernel.Because(id)

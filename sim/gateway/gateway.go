@@ -49,7 +49,7 @@ type Port struct {
 }
 
 // PortsOf lists the ports of a cluster. The first is the API endpoint that administrators use.
-func PortsOf(c *spec.Cluster) []Port {
+func PortsOf(c *spec.ClusterSpec) []Port {
 	const etcdPort = 2379
 	ports := []Port{{"", Kubernetes, c.Endpoint()}}
 	for _, m := range c.Machines() {
@@ -72,7 +72,7 @@ func PortsOf(c *spec.Cluster) []Port {
 // Message describes one action of a real client.
 type Message struct {
 	At         time.Duration // time since the start of the run
-	Does       Action
+	Action     Action
 	Connection int // connection number, starting at 1
 	Call       int // call number within the connection, starting at 1; 0 for Connect and Close
 
@@ -80,7 +80,7 @@ type Message struct {
 
 	Method, URL string // for Request: the HTTP method, and the path with its query
 	Header      Header // for Request: the HTTP header
-	Streams     bool   // for Request: the body is incomplete and continues in Send messages
+	Streaming   bool   // for Request: the body is incomplete and continues in Send messages
 	Body        string // for Request and Send: the body data
 }
 
@@ -139,19 +139,19 @@ func New(from *hardware.Machine, protocols map[string]Protocol) *Clients {
 // Receive applies a client's action to the simulation. Call it between two events, at the message's time. Messages for
 // a connection or call that has already ended are ignored, since the client may not have known.
 func (cs *Clients) Receive(m *Message) {
-	if m.Does == Connect {
+	if m.Action == Connect {
 		cs.connect(m)
 		return
 	}
-	c := cs.find(m.Connection)
+	c := cs.findConnection(m.Connection)
 	switch {
 	case c == nil:
-	case m.Does == Close:
+	case m.Action == Close:
 		c.close()
-	case m.Does == Request:
-		c.begin(m)
+	case m.Action == Request:
+		c.startCall(m)
 	default:
-		if call := c.find(m.Call); call != nil {
+		if call := c.findCall(m.Call); call != nil {
 			call.receive(m)
 		}
 	}
@@ -162,17 +162,17 @@ func (cs *Clients) Open() []*Connection { return cs.open }
 
 // Waiting reports whether any client is waiting for a connection or response, and whether any is waiting for an object
 // to change.
-func (cs *Clients) Waiting() (forAnswer, forChange bool) {
+func (cs *Clients) Waiting() (forResponse, forChange bool) {
 	for _, c := range cs.open {
-		forAnswer = forAnswer || c.Conn == nil || c.silent
+		forResponse = forResponse || c.Conn == nil || c.awaitingGreeting
 		for _, call := range c.calls {
-			forAnswer, forChange = forAnswer || call.Waits == ForAnswer, forChange || call.Waits == ForChange
+			forResponse, forChange = forResponse || call.Waiting == WaitForResponse, forChange || call.Waiting == WaitForChange
 		}
 	}
-	return forAnswer, forChange
+	return forResponse, forChange
 }
 
-func (cs *Clients) find(number int) *Connection {
+func (cs *Clients) findConnection(number int) *Connection {
 	for _, c := range cs.open {
 		if c.Number == number {
 			return c

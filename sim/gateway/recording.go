@@ -13,9 +13,9 @@ import (
 )
 
 // recordedMessage is the JSON form of a Message in a recording. A body that is not printable text is stored in Binary.
-type line struct {
+type recordedMessage struct {
 	At         string `json:"at"`
-	Does       Action `json:"does"`
+	Action     Action `json:"does"`
 	Connection int    `json:"connection"`
 	Call       int    `json:"call,omitempty"`
 	API        string `json:"api,omitempty"`
@@ -23,20 +23,20 @@ type line struct {
 	Method     string `json:"method,omitempty"`
 	URL        string `json:"url,omitempty"`
 	Header     Header `json:"header,omitempty"`
-	Streams    bool   `json:"streams,omitempty"`
+	Streaming  bool   `json:"streams,omitempty"`
 	Body       string `json:"body,omitempty"`
 	Binary     []byte `json:"base64,omitempty"`
 }
 
 // FormatRecording encodes messages as text, with one JSON object per line.
-func Recording(messages []*Message) string {
+func FormatRecording(messages []*Message) string {
 	var text bytes.Buffer
 	out := json.NewEncoder(&text)
 	out.SetEscapeHTML(false)
 	for _, m := range messages {
-		l := line{m.At.String(), m.Does, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streams,
+		l := recordedMessage{m.At.String(), m.Action, m.Connection, m.Call, m.API, m.Address, m.Method, m.URL, m.Header, m.Streaming,
 			m.Body, nil}
-		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, unprintable) {
+		if !utf8.ValidString(m.Body) || strings.ContainsFunc(m.Body, isUnprintable) {
 			l.Body, l.Binary = "", []byte(m.Body)
 		}
 		_ = out.Encode(l) // cannot fail: the value contains only strings and numbers
@@ -45,7 +45,7 @@ func Recording(messages []*Message) string {
 }
 
 // isUnprintable reports whether r would make a recording hard to read or is not allowed in YAML.
-func unprintable(r rune) bool {
+func isUnprintable(r rune) bool {
 	return r < ' ' && r != '\n' && r != '\t' || r >= 0x7f && r < 0xa0 || r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
@@ -54,7 +54,7 @@ func unprintable(r rune) bool {
 func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 	number := 0
 	last := time.Duration(0)
-	seen := begun{}
+	seen := openingMessages{}
 	for text := range strings.Lines(text) {
 		number++
 		if strings.TrimSpace(text) == "" {
@@ -77,40 +77,40 @@ func ReadRecording(text string, ports []Port) (messages []*Message, err error) {
 
 // openingMessages maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
 // never removed, because a real client may send a final message after the end.
-type begun map[[2]int]*Message
+type openingMessages map[[2]int]*Message
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
 // opened.
-func (b begun) add(m *Message) error {
+func (b openingMessages) add(m *Message) error {
 	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
-	ofCall, begins := m.Does != Connect && m.Does != Close, m.Does == Connect || m.Does == Request
+	ofCall, begins := m.Action != Connect && m.Action != Close, m.Action == Connect || m.Action == Request
 	switch {
 	case m.Connection < 1:
 		return fmt.Errorf("connection: %d, want a number from 1 on", m.Connection)
 	case ofCall && m.Call < 1:
 		return fmt.Errorf("call: %d, want a number from 1 on", m.Call)
 	case !ofCall && m.Call != 0:
-		return fmt.Errorf("call: a line that does %q has no call", m.Does)
-	case m.Does != Connect && connection == nil:
+		return fmt.Errorf("call: a line that does %q has no call", m.Action)
+	case m.Action != Connect && connection == nil:
 		return fmt.Errorf("connection: no line above opens connection %d", m.Connection)
-	case m.Does == Connect && connection != nil:
+	case m.Action == Connect && connection != nil:
 		return fmt.Errorf("connection: %d was opened at %s already; each connection needs its own number", m.Connection,
 			connection.At)
-	case m.Does == Request && call != nil:
+	case m.Action == Request && call != nil:
 		return fmt.Errorf("call: %d was begun at %s already; each call needs its own number", m.Call, call.At)
 	case begins:
 		b[[2]int{m.Connection, m.Call}] = m
 	case call == nil:
 		return fmt.Errorf("call: no line above begins call %d on connection %d", m.Call, m.Connection)
-	case (m.Does == Send || m.Does == Finish) && !call.Streams:
-		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Does, m.Call)
+	case (m.Action == Send || m.Action == Finish) && !call.Streaming:
+		return fmt.Errorf(`does: %q, but the request of call %d lacks "streams":true`, m.Action, m.Call)
 	}
 	return nil
 }
 
 // checkPort returns an error if m dials an address at which the cluster does not serve the requested API.
 func checkPort(m *Message, ports []Port) error {
-	if m.Does != Connect {
+	if m.Action != Connect {
 		return nil
 	}
 	var addresses []string
@@ -127,7 +127,7 @@ func checkPort(m *Message, ports []Port) error {
 }
 
 func readLine(text string) (*Message, error) {
-	var l line
+	var l recordedMessage
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
 	if err := in.Decode(&l); err != nil {
@@ -141,13 +141,13 @@ func readLine(text string) (*Message, error) {
 	switch {
 	case err != nil || at <= 0:
 		return nil, fmt.Errorf("at: %q, want a time after the start, such as 1m5.2s", l.At)
-	case !slices.Contains(actions, l.Does):
-		return nil, fmt.Errorf("does: %q, want one of %s", l.Does, actions)
-	case l.Does == Connect && l.API != Kubernetes && l.API != Etcd:
+	case !slices.Contains(actions, l.Action):
+		return nil, fmt.Errorf("does: %q, want one of %s", l.Action, actions)
+	case l.Action == Connect && l.API != Kubernetes && l.API != Etcd:
 		return nil, fmt.Errorf("api: %q, want %s or %s", l.API, Kubernetes, Etcd)
-	case l.Does == Request && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
+	case l.Action == Request && (l.Method == "" || !strings.HasPrefix(l.URL, "/")):
 		return nil, errors.New("a request needs a method, and a url that begins with /")
 	}
-	return &Message{at, l.Does, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streams,
+	return &Message{at, l.Action, l.Connection, l.Call, l.API, l.Address, l.Method, l.URL, l.Header, l.Streaming,
 		l.Body + string(l.Binary)}, nil
 }

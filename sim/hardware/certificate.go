@@ -20,18 +20,18 @@ type Certificate struct {
 
 const (
 	certificateBegin = "-----BEGIN CERTIFICATE-----\n"
-	notBefore        = "Not Before: "
-	notAfter         = "Not After: "
+	notBeforePrefix  = "Not Before: "
+	notAfterPrefix   = "Not After: "
 )
 
 // PEM returns the contents of the certificate file. In place of signed data, the file lists the fields as plain text.
 func (c Certificate) PEM() []byte {
 	end := ""
 	if !c.NotBefore.IsZero() {
-		end = notBefore + c.NotBefore.UTC().Format(time.RFC3339) + "\n"
+		end = notBeforePrefix + c.NotBefore.UTC().Format(time.RFC3339) + "\n"
 	}
 	if !c.NotAfter.IsZero() {
-		end += notAfter + c.NotAfter.UTC().Format(time.RFC3339) + "\n"
+		end += notAfterPrefix + c.NotAfter.UTC().Format(time.RFC3339) + "\n"
 	}
 	return fmt.Appendf(nil, "%sIssuer: CN=%s\n%sSubject: CN=%s\n-----END CERTIFICATE-----\n", certificateBegin, c.Issuer,
 		end, c.Subject)
@@ -73,10 +73,10 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 		if issuer, found := strings.CutPrefix(line, "Issuer: CN="); found {
 			c.Issuer = issuer
 		}
-		if begin, found := strings.CutPrefix(line, notBefore); found {
+		if begin, found := strings.CutPrefix(line, notBeforePrefix); found {
 			c.NotBefore, _ = time.Parse(time.RFC3339, begin) // an invalid date is ignored
 		}
-		if end, found := strings.CutPrefix(line, notAfter); found {
+		if end, found := strings.CutPrefix(line, notAfterPrefix); found {
 			c.NotAfter, _ = time.Parse(time.RFC3339, end) // an invalid date is ignored
 		}
 		if subject, found := strings.CutPrefix(line, "Subject: CN="); found {
@@ -89,11 +89,11 @@ func ParseCertificate(file []byte) (c Certificate, err error) {
 // Models certificate signing requests (PKCS #10, RFC 2986) as created by openssl req. Leaves out: all fields except the
 // subject.
 
-const requestBegin = "-----BEGIN CERTIFICATE REQUEST-----\n"
+const csrBegin = "-----BEGIN CERTIFICATE REQUEST-----\n"
 
 // CertificateRequest returns the contents of a CSR file. subject has the same format as Certificate.Subject.
-func Request(subject string) []byte {
-	return []byte(requestBegin + "Subject: CN=" + subject + "\n-----END CERTIFICATE REQUEST-----\n")
+func CertificateRequest(subject string) []byte {
+	return []byte(csrBegin + "Subject: CN=" + subject + "\n-----END CERTIFICATE REQUEST-----\n")
 }
 
 // ErrNoRequest is returned for a file that contains no certificate signing request (client-go util/certificate/csr
@@ -102,9 +102,9 @@ var ErrNoRequest = errors.New("PEM block type must be CERTIFICATE REQUEST")
 
 // ParseCertificateRequest returns the subject of a CSR created by CertificateRequest or by the real openssl. It returns
 // ErrNoRequest if the file contains no CSR, or a parse error if the CSR is malformed.
-func ParseRequest(file []byte) (subject string, err error) {
+func ParseCertificateRequest(file []byte) (subject string, err error) {
 	text := string(file)
-	if _, rest, plain := strings.Cut(text, requestBegin+"Subject: CN="); plain {
+	if _, rest, plain := strings.Cut(text, csrBegin+"Subject: CN="); plain {
 		subject, _, _ = strings.Cut(rest, "\n")
 		return subject, nil
 	}
@@ -132,17 +132,17 @@ func ParseRequest(file []byte) (subject string, err error) {
 
 // Subject returns the certificate subject for a user name and organizations, which Kubernetes treats as the user's
 // groups.
-func Subject(name string, organisations []string) string {
-	return strings.Join(append([]string{name}, organisations...), ", O=")
+func Subject(name string, organizations []string) string {
+	return strings.Join(append([]string{name}, organizations...), ", O=")
 }
 
 // Owner returns the common name and organizations in the certificate's subject.
-func (c Certificate) Owner() (name string, organisations []string) {
+func (c Certificate) Owner() (name string, organizations []string) {
 	parts := strings.Split(c.Subject, ", ")
 	for _, part := range parts[1:] {
-		if group, is := strings.CutPrefix(part, "O="); is && !slices.Contains(organisations, group) {
-			organisations = append(organisations, group)
+		if group, is := strings.CutPrefix(part, "O="); is && !slices.Contains(organizations, group) {
+			organizations = append(organizations, group)
 		}
 	}
-	return parts[0], organisations
+	return parts[0], organizations
 }

@@ -11,16 +11,16 @@ import (
 
 // Connection errors. The texts match those of Go's net package on Linux.
 var (
-	ErrRefused        = errors.New("connect: connection refused")
-	ErrUnreachable    = errors.New("connect: no route to host")
-	ErrReset          = errors.New("read: connection reset by peer")
-	ErrTimedOut       = errors.New("read: connection timed out")
-	ErrNoAnswer       = errors.New("connect: connection timed out")
-	ErrDialTimeout    = errors.New("i/o timeout")
-	ErrNoRoute        = errors.New("no such host")
-	ErrClosed         = errors.New("EOF")
-	ErrAddressInUse   = errors.New("bind: address already in use")
-	ErrConnectionLost = errors.New("http2: client connection lost")
+	ErrRefused         = errors.New("connect: connection refused")
+	ErrUnreachable     = errors.New("connect: no route to host")
+	ErrReset           = errors.New("read: connection reset by peer")
+	ErrTimedOut        = errors.New("read: connection timed out")
+	ErrConnectTimedOut = errors.New("connect: connection timed out")
+	ErrDialTimeout     = errors.New("i/o timeout")
+	ErrNoSuchHost      = errors.New("no such host")
+	ErrClosed          = errors.New("EOF")
+	ErrAddressInUse    = errors.New("bind: address already in use")
+	ErrConnectionLost  = errors.New("http2: client connection lost")
 )
 
 // Listener accepts connections on a port of its process's machine.
@@ -57,10 +57,10 @@ func (m *Machine) Listening() map[int]*Process {
 func (l *Listener) Close() {
 	if m := l.process.machine; m.listeners[l.port] == l {
 		delete(m.listeners, l.port)
-		if m.closed == nil {
-			m.closed = map[int]sim.EventID{}
+		if m.closedPorts == nil {
+			m.closedPorts = map[int]sim.EventID{}
 		}
-		m.closed[l.port] = m.dc.kernel.Cause()
+		m.closedPorts[l.port] = m.dc.kernel.Cause()
 	}
 }
 
@@ -69,31 +69,31 @@ func (l *Listener) Close() {
 type Conn struct {
 	// The fields used for every packet come first, because in a large cluster a Conn is rarely in the CPU cache when a
 	// packet arrives.
-	peer     *Conn
-	net      *network
-	scope    *sim.Scope // the owner's scope
-	receiver receiver   // handles incoming frames; nil until one is set
-	next     *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
-	arrival  sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
-	staged   sim.Time   // arrival time of the last in-flight message that is delivered here rather than forwarded directly
-	received sim.Time
-	latency  time.Duration // one-way latency to the peer, without jitter or faults
-	closed   bool
-	local    bool // the peer is on the same machine
+	peer             *Conn
+	net              *network
+	scope            *sim.Scope // the owner's scope
+	receiver         receiver   // handles incoming frames; nil until one is set
+	forwardTo        *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
+	lastArrival      sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
+	lastLocalArrival sim.Time   // arrival time of the last in-flight message that is delivered here rather than forwarded directly
+	lastReceived     sim.Time
+	latency          time.Duration // one-way latency to the peer, without jitter or faults
+	closed           bool
+	local            bool // the peer is on the same machine
 
-	owner    *Sockets
-	place    int // index in owner.conns
-	machine  *Machine
-	boot     int // the machine's boot count when the connection was made
-	remote   string
-	source   string // IP address of the pod at the other end; "" if the peer is not a pod
-	onClose  func(error)
-	early    []frame // frames that arrived before a receiver was set
-	err      error
-	pinger   resting      // the pinger to resume when the connection may fail; see Quiesce
-	unheard  *unheard     // nil unless sent data is unacknowledged
-	stall    *stall       // nil unless a partition is blocking the connection
-	floating *floatingEnd // nil unless the dialed address is a floating IP
+	owner          *Sockets
+	ownerIndex     int // index in owner.conns
+	machine        *Machine
+	boot           int // the machine's boot count when the connection was made
+	remote         string
+	source         string // IP address of the pod at the other end; "" if the peer is not a pod
+	onClose        func(error)
+	buffered       []frame // frames that arrived before a receiver was set
+	err            error
+	pinger         quiescedChecker    // the pinger to resume when the connection may fail; see Quiesce
+	retransmission *retransmitState   // nil unless sent data is unacknowledged
+	stall          *stall             // nil unless a partition is blocking the connection
+	floating       *floatingConnState // nil unless the dialed address is a floating IP
 }
 
 // frame is the unit sent over a connection: an HTTP/2-style frame between a Transport and a Server, a plain message, or
@@ -108,16 +108,16 @@ type frame struct {
 type frameKind uint8
 
 const (
-	plain     frameKind = iota // a plain message sent with Conn.Send
-	fin                        // the sender closed the connection
-	reset                      // the connection was reset
-	request                    // a new request from the client
-	cancelled                  // the client canceled a request (RST_STREAM)
-	message                    // one message of a stream
-	reply                      // the server's final response to a request
-	ping
-	pong
-	goAway // the server accepts no new requests on this connection
+	frameData    frameKind = iota // a plain message sent with Conn.Send
+	frameFIN                      // the sender closed the connection
+	frameReset                    // the connection was reset
+	frameRequest                  // a new request from the client
+	frameCancel                   // the client canceled a request (RST_STREAM)
+	frameMessage                  // one message of a stream
+	frameReply                    // the server's final response to a request
+	framePing
+	framePong
+	frameGoAway // the server accepts no new requests on this connection
 )
 
 // delivery is a packet in flight. Deliveries are recycled.
@@ -136,9 +136,9 @@ func connect(client, server *Sockets, addr string) (local, remote *Conn) {
 	ends := new([2]Conn) // allocate both ends together, since every packet touches both
 	local, remote = &ends[0], &ends[1]
 	*local = Conn{owner: client, machine: client.machine, scope: client.scope, boot: client.machine.boots,
-		remote: addr, received: now, net: net, latency: latency}
+		remote: addr, lastReceived: now, net: net, latency: latency}
 	*remote = Conn{owner: server, machine: server.machine, scope: server.scope, boot: server.machine.boots,
-		remote: client.machine.Name, received: now, net: net, latency: latency}
+		remote: client.machine.Name, lastReceived: now, net: net, latency: latency}
 	local.peer, remote.peer = remote, local
 	local.local = client.machine == server.machine
 	remote.local = local.local
@@ -171,8 +171,8 @@ func (f *forwarder) receive(in frame) { (*Conn)(f).send(in) }
 // deliverTo sets the receiver for incoming frames and immediately passes it any buffered frames.
 func (c *Conn) deliverTo(r receiver) {
 	c.receiver = r
-	early := c.early
-	c.early = nil
+	early := c.buffered
+	c.buffered = nil
 	for _, in := range early {
 		r.receive(in)
 	}
@@ -183,7 +183,7 @@ func (c *Conn) OnMessage(fn func(any)) { c.deliverTo(receiverFunc(fn)) }
 
 // Forward relays all incoming frames, including buffered ones, to another connection.
 func (c *Conn) Forward(to *Conn) {
-	c.next = to
+	c.forwardTo = to
 	c.deliverTo((*forwarder)(to))
 }
 
@@ -198,7 +198,7 @@ func (c *Conn) OnClose(fn func(error)) {
 
 // Unacknowledged reports whether sent data is, or would be, left unacknowledged because the network is cut in either
 // direction or the peer machine is off or frozen.
-func (c *Conn) Unacknowledged() bool { return c.stall != nil || !c.peer.machine.answers() }
+func (c *Conn) Unacknowledged() bool { return c.stall != nil || !c.peer.machine.isResponsive() }
 
 // Send sends a message. Messages blocked by a partition are delivered when it heals. Sending on a closed connection
 // does nothing.
@@ -207,8 +207,8 @@ func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 // SendIdle simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
 // schedules no event and does not update Received.
 func (c *Conn) SendIdle() {
-	if !c.closed && !c.peer.closed && (c.net.cuts == 0 || !c.stalls()) {
-		c.onItsWay()
+	if !c.closed && !c.peer.closed && (c.net.cuts == 0 || !c.checkStall()) {
+		c.advanceArrival()
 	}
 }
 
@@ -223,8 +223,8 @@ func (c *Conn) Close() {
 	if c.closed {
 		return
 	}
-	c.shut()
-	c.transmit(frame{kind: fin})
+	c.markClosed()
+	c.transmit(frame{kind: frameFIN})
 	c.detach()
 }
 
@@ -233,20 +233,20 @@ func (c *Conn) Abort() {
 	if c.closed {
 		return
 	}
-	c.shut()
-	c.transmit(frame{kind: reset})
+	c.markClosed()
+	c.transmit(frame{kind: frameReset})
 	c.detach()
 }
 
 // markClosed marks this end closed. Frames in flight through a proxy at either end may no longer be delivered.
-func (c *Conn) shut() {
-	if c.next != nil || c.peer.next != nil {
-		c.net.settle()
+func (c *Conn) markClosed() {
+	if c.forwardTo != nil || c.peer.forwardTo != nil {
+		c.net.cancelDirectForwards()
 	}
 	if cc, ok := c.receiver.(*clientConn); ok {
-		cc.unkeep()
+		cc.stopElidingPings()
 	}
-	c.answered()
+	c.stopRetransmitting()
 	c.closed = true
 }
 
@@ -256,9 +256,9 @@ func (c *Conn) abandon() {
 	if c.closed {
 		return
 	}
-	c.shut()
+	c.markClosed()
 	if c.powered() {
-		c.transmit(frame{kind: reset})
+		c.transmit(frame{kind: frameReset})
 	}
 }
 
@@ -268,21 +268,21 @@ func (c *Conn) powered() bool { return c.machine.up && c.machine.boots == c.boot
 // transmit sends a frame over the network.
 func (c *Conn) transmit(out frame) {
 	net, peer := c.net, c.peer
-	if net.cuts > 0 && c.stalls() {
+	if net.cuts > 0 && c.checkStall() {
 		c.stall.held = append(c.stall.held, out)
 		return
 	}
-	if peer.closed && out.kind != fin && out.kind != reset {
+	if peer.closed && out.kind != frameFIN && out.kind != frameReset {
 		if c.floating != nil {
-			c.stray(out)
+			c.sendMisrouted(out)
 			return
 		}
-		c.peerGone()
+		c.onPeerGone()
 		return
 	}
-	c.onItsWay()
-	if net.frozen > 0 && !peer.machine.answers() {
-		c.unanswered()
+	c.advanceArrival()
+	if net.frozen > 0 && !peer.machine.isResponsive() {
+		c.onPeerUnresponsive()
 	}
 	d := net.free
 	if d == nil {
@@ -291,21 +291,21 @@ func (c *Conn) transmit(out frame) {
 		net.free = d.next
 	}
 	d.frame = out
-	if peer.next != nil && out.kind != fin && out.kind != reset && net.passes(peer) {
-		net.pass(peer, d)
+	if peer.forwardTo != nil && out.kind != frameFIN && out.kind != frameReset && net.canForwardDirectly(peer) {
+		net.forwardDirectly(peer, d)
 		return
 	}
-	d.to, peer.staged = peer, peer.arrival
-	peer.scope.AtRun(peer.arrival, "packet", d)
+	d.to, peer.lastLocalArrival = peer, peer.lastArrival
+	peer.scope.AtRun(peer.lastArrival, "packet", d)
 }
 
 // advanceArrival moves the peer's lastArrival forward to the arrival time of a packet sent now.
-func (c *Conn) onItsWay() {
-	takes := c.latency
+func (c *Conn) advanceArrival() {
+	delay := c.latency
 	if !c.local {
-		takes = c.net.disturbed(takes, c.machine, c.peer.machine)
+		delay = c.net.deliveryTime(delay, c.machine, c.peer.machine)
 	}
-	c.peer.arrival = max(c.peer.arrival, c.net.dc.kernel.Now().Add(takes))
+	c.peer.lastArrival = max(c.peer.lastArrival, c.net.dc.kernel.Now().Add(delay))
 }
 
 // Run delivers the packet.
@@ -319,14 +319,14 @@ func (d *delivery) Run() {
 		return
 	}
 	switch in.kind {
-	case fin:
+	case frameFIN:
 		c.fail(ErrClosed)
-	case reset:
+	case frameReset:
 		c.fail(ErrReset)
 	default:
-		c.received = net.dc.kernel.Now()
+		c.lastReceived = net.dc.kernel.Now()
 		if c.receiver == nil {
-			c.early = append(c.early, in)
+			c.buffered = append(c.buffered, in)
 			return
 		}
 		c.receiver.receive(in)
@@ -338,7 +338,7 @@ func (c *Conn) fail(err error) {
 	if c.closed {
 		return
 	}
-	c.shut()
+	c.markClosed()
 	c.err = err
 	onClose := c.onClose
 	c.detach()
@@ -349,8 +349,8 @@ func (c *Conn) fail(err error) {
 
 // attach adds c to the owner's list of connections.
 func (s *Sockets) attach(c *Conn) {
-	c.place = len(s.ends)
-	s.ends = append(s.ends, c)
+	c.ownerIndex = len(s.conns)
+	s.conns = append(s.conns, c)
 }
 
 // detach removes a closed connection from its owner's list and drops its callbacks. The other end may live on for days,
@@ -358,14 +358,14 @@ func (s *Sockets) attach(c *Conn) {
 func (c *Conn) detach() {
 	c.receiver = nil
 	c.onClose = nil
-	c.pinger = resting{}
-	ends := c.owner.ends
+	c.pinger = quiescedChecker{}
+	ends := c.owner.conns
 	last := len(ends) - 1
-	if c.place > last || ends[c.place] != c { // the owner has already exited
+	if c.ownerIndex > last || ends[c.ownerIndex] != c { // the owner has already exited
 		return
 	}
-	ends[c.place] = ends[last]
-	ends[c.place].place = c.place
+	ends[c.ownerIndex] = ends[last]
+	ends[c.ownerIndex].ownerIndex = c.ownerIndex
 	ends[last] = nil
-	c.owner.ends = ends[:last]
+	c.owner.conns = ends[:last]
 }

@@ -16,36 +16,36 @@ import (
 // 1, 1, 1, 2, 4, 8 ... s (Linux 6.5 and later: net.ipv4.tcp_syn_linear_timeouts 4) until the timeout expires
 // (ErrDialTimeout) or 131 s have passed (ErrConnectTimedOut). Dialing an unassigned address also gets no response,
 // unless the address is in a subnet routed to a machine (see Route), which gives ErrUnreachable.
-func (p *Process) Dial(addr string, within time.Duration, done func(*Conn, error)) (cancel func()) {
-	return p.dial(addr, within, nil, done).cancel
+func (p *Process) Dial(addr string, timeout time.Duration, done func(*Conn, error)) (cancel func()) {
+	return p.dial(addr, timeout, nil, done).cancel
 }
 
-func (p *Process) dial(addr string, within time.Duration, routed func(*Machine), done func(*Conn, error)) *dialing {
-	d := &dialing{process: p, done: done, addr: addr, began: p.Kernel().Now()}
-	if addresses := p.machine.resolved(addr); len(addresses) > 0 {
-		d.serial(addresses, within, routed, nil)
+func (p *Process) dial(addr string, timeout time.Duration, routed func(*Machine), done func(*Conn, error)) *pendingDial {
+	d := &pendingDial{process: p, done: done, addr: addr, began: p.Kernel().Now()}
+	if addresses := p.machine.resolveAll(addr); len(addresses) > 0 {
+		d.dialSerial(addresses, timeout, routed, nil)
 		return d
 	}
-	return d.begin(within, routed)
+	return d.begin(timeout, routed)
 }
 
-func (d *dialing) begin(within time.Duration, routed func(*Machine)) *dialing {
+func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendingDial {
 	p := d.process
-	err := d.find()
+	err := d.resolveDestination()
 	if routed != nil {
 		routed(d.to)
 	}
 	if err != nil {
-		p.scope.After(loopback, "dial", func() { d.finish(nil, err) })
+		p.scope.After(loopbackLatency, "dial", func() { d.finish(nil, err) })
 		return d
 	}
-	if within >= 0 {
-		d.deadline = p.scope.After(within, "dial time-out", func() {
-			p.Kernel().Because(d.silence())
+	if timeout >= 0 {
+		d.deadline = p.scope.After(timeout, "dial time-out", func() {
+			p.Kernel().Because(d.silenceCause())
 			d.finish(nil, d.error(ErrDialTimeout))
 		})
 	}
-	d.syn()
+	d.sendSYN()
 	return d
 }
 
@@ -54,30 +54,30 @@ func isLoopback(host string) bool {
 }
 
 // pendingDial is the state of a connection attempt in progress.
-type dialing struct {
-	process  *Process
-	addr     string     // the address as passed to Dial
-	ip       string     // the IP address that addr resolved to
-	udp      *Datagrams // the UDP socket; nil for a TCP connection
-	port     int
-	to       *Machine  // the machine that packets are sent to; nil if they go nowhere
-	floating *floating // set if the destination is a floating IP
-	behind   string    // the pod IP routed through the destination machine; "" for the machine's own address
-	toPort   int
-	passedOn bool        // the first destination machine has already forwarded the connection
-	dropped  sim.EventID // why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
-	attempt  *dialing    // for a name with DNS records, the dial of the address currently being tried
-	attempts int
-	accepted bool // a SYN has reached a listener
-	began    sim.Time
-	deadline sim.Timer
-	retry    sim.Timer
-	done     func(*Conn, error)
+type pendingDial struct {
+	process   *Process
+	addr      string     // the address as passed to Dial
+	ip        string     // the IP address that addr resolved to
+	udp       *UDPSocket // the UDP socket; nil for a TCP connection
+	port      int
+	to        *Machine    // the machine that packets are sent to; nil if they go nowhere
+	floating  *floatingIP // set if the destination is a floating IP
+	podIP     string      // the pod IP routed through the destination machine; "" for the machine's own address
+	toPort    int
+	forwarded bool         // the first destination machine has already forwarded the connection
+	dropCause sim.EventID  // why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
+	attempt   *pendingDial // for a name with DNS records, the dial of the address currently being tried
+	attempts  int
+	accepted  bool // a SYN has reached a listener
+	began     sim.Time
+	deadline  sim.Timer
+	retry     sim.Timer
+	done      func(*Conn, error)
 }
 
 // resolveDestination determines where packets go. It resolves the address and applies NAT if no machine owns it. The
 // translation is reused for every SYN of the connection.
-func (d *dialing) find() error {
+func (d *pendingDial) resolveDestination() error {
 	m := d.process.machine
 	host, port, err := SplitAddress(d.addr)
 	if err != nil {
@@ -97,12 +97,12 @@ func (d *dialing) find() error {
 	}
 	d.floating = m.dc.floating[host]
 	if d.floating != nil {
-		d.to, d.ip = d.floating.next(m), d.floating.ip
+		d.to, d.ip = d.floating.nextHop(m), d.floating.ip
 		return nil
 	}
 	d.ip = host
 	if choose := m.dc.steered[host]; choose != nil {
-		d.to, d.dropped = choose(m, port)
+		d.to, d.dropCause = choose(m, port)
 		return nil
 	}
 	if m.translate != nil {
@@ -113,37 +113,37 @@ func (d *dialing) find() error {
 		case Dropped:
 			return nil
 		case Translated:
-			return d.aim(to)
+			return d.setDestination(to)
 		}
 	}
-	return d.aim(host + ":" + strconv.Itoa(port))
+	return d.setDestination(host + ":" + strconv.Itoa(port))
 }
 
 // setDestination directs packets to the machine that owns or routes the given address.
-func (d *dialing) aim(address string) error {
+func (d *pendingDial) setDestination(address string) error {
 	host, port, _ := SplitAddress(address) // cannot fail: the address comes from a NAT rule or was built by the caller
 	dc := d.process.machine.dc
-	d.toPort, d.behind = port, ""
+	d.toPort, d.podIP = port, ""
 	d.to = dc.byName[host]
 	if d.to != nil {
 		return nil
 	}
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
-		return fmt.Errorf("dial tcp: lookup %s: %w", host, ErrNoRoute)
+		return fmt.Errorf("dial tcp: lookup %s: %w", host, ErrNoSuchHost)
 	}
 	d.to = dc.routeTo(ip)
 	if d.to != nil {
-		d.behind = host
+		d.podIP = host
 	}
 	return nil
 }
 
-func (d *dialing) error(err error) error {
+func (d *pendingDial) error(err error) error {
 	return fmt.Errorf("dial tcp %s:%d: %w", d.ip, d.port, err)
 }
 
-func (d *dialing) cancel() {
+func (d *pendingDial) cancel() {
 	if d.attempt != nil {
 		d.attempt.cancel()
 	}
@@ -152,7 +152,7 @@ func (d *dialing) cancel() {
 	d.retry.Stop()
 }
 
-func (d *dialing) finish(c *Conn, err error) {
+func (d *pendingDial) finish(c *Conn, err error) {
 	done := d.done
 	if done == nil {
 		return
@@ -162,17 +162,17 @@ func (d *dialing) finish(c *Conn, err error) {
 }
 
 // sendSYN sends one SYN. Delivery runs in the root scope, so it is not held up if either end freezes or dies.
-func (d *dialing) syn() {
+func (d *pendingDial) sendSYN() {
 	p := d.process
 	if d.floating != nil {
-		d.to = d.floating.next(p.machine)
+		d.to = d.floating.nextHop(p.machine)
 	}
 	net := &p.machine.dc.net
 	from := p.machine
 	to := d.to
 	if to == nil {
 		if d.floating != nil {
-			d.ask()
+			d.retryARP()
 		}
 		return
 	}
@@ -181,56 +181,56 @@ func (d *dialing) syn() {
 		wait = time.Second << min(d.attempts-4, 7)
 	}
 	if d.attempts > synRetries {
-		net.dc.kernel.Because(d.silence())
-		d.finish(nil, d.error(ErrNoAnswer))
+		net.dc.kernel.Because(d.silenceCause())
+		d.finish(nil, d.error(ErrConnectTimedOut))
 		return
 	}
 	d.attempts++
 	if d.udp == nil {
-		d.retry = p.scope.After(wait, "SYN", d.syn)
+		d.retry = p.scope.After(wait, "SYN", d.sendSYN)
 	}
 	if net.rejects(from, to) || net.rejects(to, from) {
-		net.dc.kernel.Because(d.silence())
+		net.dc.kernel.Because(d.silenceCause())
 		p.scope.After(net.delay(from, from), "refused", func() { d.finish(nil, d.error(ErrRefused)) })
 		return
 	}
-	if net.cut(from, to) {
+	if net.isCut(from, to) {
 		return
 	}
-	net.dc.kernel.Root().After(net.delay(from, to), "SYN", d.arrive)
+	net.dc.kernel.Root().After(net.delay(from, to), "SYN", d.onSYNArrival)
 }
 
 // retryARP repeats the ARP request for the address every second, until it is answered or times out.
-func (d *dialing) ask() {
-	if d.process.Kernel().Now().Sub(d.began) >= arpTime {
+func (d *pendingDial) retryARP() {
+	if d.process.Kernel().Now().Sub(d.began) >= arpTimeout {
 		d.finish(nil, d.error(ErrUnreachable))
 		return
 	}
-	d.retry = d.process.scope.After(time.Second, "ARP", d.syn)
+	d.retry = d.process.scope.After(time.Second, "ARP", d.sendSYN)
 }
 
 // onSYNArrival handles a SYN that has reached the destination machine.
-func (d *dialing) arrive() {
+func (d *pendingDial) onSYNArrival() {
 	p, to := d.process, d.to
 	net, from := &to.dc.net, p.machine
-	if d.done == nil || d.accepted || !p.alive || !to.answers() {
+	if d.done == nil || d.accepted || !p.alive || !to.isResponsive() {
 		return
 	}
 	if d.floating != nil && !d.floating.heldBy(to) {
 		return
 	}
-	if d.behind == "" && to.arriving != nil && !d.passedOn && d.sentOn() {
+	if d.podIP == "" && to.translateInbound != nil && !d.forwarded && d.applyInboundRules() {
 		return
 	}
 	if d.filtered() {
 		return
 	}
-	socket, known := to.socket(d.behind, d.socketPort())
+	socket, known := to.socket(d.podIP, d.socketPort())
 	if !known {
-		d.unresolved()
+		d.failAfterARP()
 		return
 	}
-	if net.cut(to, from) {
+	if net.isCut(to, from) {
 		return
 	}
 	if d.floating != nil {
@@ -238,8 +238,8 @@ func (d *dialing) arrive() {
 	}
 	back := net.delay(to, from)
 	if socket.Owner == nil {
-		if d.behind == "" {
-			net.dc.kernel.Because(to.refusal(d.toPort))
+		if d.podIP == "" {
+			net.dc.kernel.Because(to.refusalCause(d.toPort))
 		}
 		p.scope.After(back, "refused", func() { d.finish(nil, d.error(ErrRefused)) })
 		return
@@ -248,7 +248,7 @@ func (d *dialing) arrive() {
 	local, remote := connect(&p.sockets, socket.Owner, d.addr)
 	remote.source = p.Source
 	if d.floating != nil {
-		d.floating.roam(local, remote)
+		d.floating.trackConn(local, remote)
 	}
 	socket.Owner.scope.After(0, "accept", func() {
 		if !remote.closed {
@@ -266,48 +266,48 @@ func (d *dialing) arrive() {
 }
 
 // filtered reports whether the pod network's filter drops the SYN.
-func (d *dialing) filtered() bool {
-	if d.behind == "" && d.process.Source == "" {
+func (d *pendingDial) filtered() bool {
+	if d.podIP == "" && d.process.Source == "" {
 		return false
 	}
-	passes, by := d.process.Passes(Flow{To: d.to, Destination: cmp.Or(d.behind, d.to.ip), Port: d.toPort})
-	d.dropped = by
+	passes, by := d.process.FlowAllowed(Flow{To: d.to, Destination: cmp.Or(d.podIP, d.to.ip), Port: d.toPort})
+	d.dropCause = by
 	return !passes
 }
 
 // applyInboundRules applies the destination machine's inbound packet filter and reports whether a rule matched. A
 // forwarded connection then goes directly to its new destination, although real packets would keep passing through this
 // machine.
-func (d *dialing) sentOn() bool {
+func (d *pendingDial) applyInboundRules() bool {
 	from := d.to
-	to, verdict := from.arriving(d.toPort)
+	to, verdict := from.translateInbound(d.toPort)
 	net := &from.dc.net
 	switch verdict {
 	case Rejected:
-		if !net.cut(from, d.process.machine) {
+		if !net.isCut(from, d.process.machine) {
 			back := net.delay(from, d.process.machine)
 			d.process.scope.After(back, "refused", func() { d.finish(nil, d.error(ErrRefused)) })
 		}
 	case Translated:
-		d.passedOn = true
-		if err := d.aim(to); err != nil || d.to == nil || net.cut(from, d.to) {
+		d.forwarded = true
+		if err := d.setDestination(to); err != nil || d.to == nil || net.isCut(from, d.to) {
 			return true
 		}
-		net.dc.kernel.Root().After(net.delay(from, d.to), "SYN", d.arrive)
+		net.dc.kernel.Root().After(net.delay(from, d.to), "SYN", d.onSYNArrival)
 	}
 	return verdict != Passed
 }
 
 // failAfterARP fails the dial with ErrUnreachable once the destination machine's ARP requests for the pod IP time out.
-func (d *dialing) unresolved() {
+func (d *pendingDial) failAfterARP() {
 	p, to := d.process, d.to
 	net := &to.dc.net
-	if to.off.by > net.dc.kernel.Cause() { // the machine lost power after the NAT rule pointing here was created
-		d.dropped = to.off.by
-		net.dc.kernel.Because(d.dropped)
+	if to.powerOutage.cause > net.dc.kernel.Cause() { // the machine lost power after the NAT rule pointing here was created
+		d.dropCause = to.powerOutage.cause
+		net.dc.kernel.Because(d.dropCause)
 	}
-	net.dc.kernel.Root().At(to.resolve(d.behind), "ARP", func() {
-		if d.done == nil || !to.answers() || net.cut(to, p.machine) {
+	net.dc.kernel.Root().At(to.startARP(d.podIP), "ARP", func() {
+		if d.done == nil || !to.isResponsive() || net.isCut(to, p.machine) {
 			return
 		}
 		p.scope.After(net.delay(to, p.machine), "unreachable", func() { d.finish(nil, d.error(ErrUnreachable)) })
@@ -319,7 +319,7 @@ const UDP = 1 << 16
 
 // UDPSocket is a connected UDP socket. Conntrack treats it as one flow, so all of its datagrams to a Service go to the
 // same endpoint until kube-proxy removes that endpoint and deletes the flow (pkg/proxy/conntrack/cleanup.go, v1.36).
-type Datagrams struct {
+type UDPSocket struct {
 	Process  *Process
 	Address  string
 	endpoint string // the flow's endpoint; "" if there is no flow yet
@@ -333,10 +333,10 @@ func (m *Machine) TranslateUDP(fn func(host string, port int, flow string) (to s
 
 // RoundTrip sends one datagram, without retries, and waits for a reply. It returns ErrRefused if the port is closed and
 // ErrDialTimeout if no reply arrives.
-func (s *Datagrams) Ask(proc *sim.Proc, within time.Duration) error {
-	answered, until := sim.NewFuture[*Conn](), proc.Now().Add(within)
+func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
+	answered, until := sim.NewFuture[*Conn](), proc.Now().Add(timeout)
 	s.Process.Protocol = "UDP"
-	(&dialing{process: s.Process, done: answered.Resolve, addr: s.Address, udp: s, began: proc.Now()}).begin(within, nil)
+	(&pendingDial{process: s.Process, done: answered.Resolve, addr: s.Address, udp: s, began: proc.Now()}).begin(timeout, nil)
 	conn, err := answered.Await(proc, sim.Forever)
 	switch {
 	case err == nil:
@@ -348,7 +348,7 @@ func (s *Datagrams) Ask(proc *sim.Proc, within time.Duration) error {
 	return err
 }
 
-func (d *dialing) translate(host string, port int) (to string, verdict Verdict) {
+func (d *pendingDial) translate(host string, port int) (to string, verdict Verdict) {
 	m := d.process.machine
 	switch {
 	case d.udp == nil:
@@ -360,7 +360,7 @@ func (d *dialing) translate(host string, port int) (to string, verdict Verdict) 
 	return d.udp.endpoint, verdict
 }
 
-func (d *dialing) socketPort() int {
+func (d *pendingDial) socketPort() int {
 	if d.udp != nil {
 		return d.toPort | UDP
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // podFixture has two machines: a client on the first and pods on the second.
-type podRig struct {
+type podFixture struct {
 	t       *testing.T
 	k       *sim.Kernel
 	dc      *Datacenter
@@ -24,10 +24,10 @@ type podRig struct {
 	server  *Server
 }
 
-func newPodRig(t *testing.T) *podRig {
+func newPodFixture(t *testing.T) *podFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	r := &podRig{t: t, k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]Socket{}}
+	r := &podFixture{t: t, k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond}), pods: map[string]Socket{}}
 	r.a, r.b = r.dc.AddMachine(MachineSpec{Name: "a"}), r.dc.AddMachine(MachineSpec{Name: "b"})
 	r.b.Route(netip.MustParsePrefix("10.244.2.0/24"), func(address string, _ int) (Socket, bool) {
 		s, known := r.pods[address]
@@ -44,12 +44,12 @@ func newPodRig(t *testing.T) *podRig {
 	})
 	r.sockets = r.b.NewSockets(r.scope)
 	r.pods["10.244.2.7"] = Socket{r.sockets, r.server.Accept}
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	return r
 }
 
 // request sends a request and returns the response, the elapsed time and any error.
-func (r *podRig) ask(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
+func (r *podFixture) request(addr, request string, within time.Duration) (resp any, took time.Duration, err error) {
 	began, ended := r.k.Now(), sim.Time(-1)
 	t := NewTransport(r.client, TransportConfig{DialTimeout: within})
 	t.Start(addr, request, within, func(a any, e error) {
@@ -63,35 +63,35 @@ func (r *podRig) ask(addr, request string, within time.Duration) (resp any, took
 	return resp, ended.Sub(began), err
 }
 
-func TestAnAddressBehindAMachineIsReachedThroughIt(t *testing.T) {
-	r := newPodRig(t)
-	resp, took, err := r.ask("10.244.2.7:80", "hello", 10*time.Second)
+func TestPodIPIsReachedThroughItsMachine(t *testing.T) {
+	r := newPodFixture(t)
+	resp, took, err := r.request("10.244.2.7:80", "hello", 10*time.Second)
 	require.NoError(t, err)
 	assert.Equal(t, "fine", resp)
 	assert.Equal(t, 4*time.Millisecond, took)
 
 	r.pods["10.244.2.8"] = Socket{}
-	_, took, err = r.ask("10.244.2.8:80", "hello", 10*time.Second)
+	_, took, err = r.request("10.244.2.8:80", "hello", 10*time.Second)
 	require.EqualError(t, err, "dial tcp 10.244.2.8:80: connect: connection refused")
 	assert.Equal(t, 2*time.Millisecond, took)
 
-	_, took, err = r.ask("10.0.0.12:80", "hello", 10*time.Second)
+	_, took, err = r.request("10.0.0.12:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrRefused, "beside the pods, nobody listens at the machine's own address")
 	assert.Equal(t, 2*time.Millisecond, took)
 }
 
-func TestAnAddressThatNobodyHasMeetsSilence(t *testing.T) {
-	r := newPodRig(t)
-	_, took, err := r.ask("10.96.0.1:443", "hello", 10*time.Second)
+func TestDialToUnassignedAddressTimesOut(t *testing.T) {
+	r := newPodFixture(t)
+	_, took, err := r.request("10.96.0.1:443", "hello", 10*time.Second)
 	require.EqualError(t, err, "dial tcp 10.96.0.1:443: i/o timeout")
 	assert.Equal(t, 10*time.Second, took)
-	_, _, err = r.ask("web:80", "hello", 10*time.Second)
-	require.ErrorIs(t, err, ErrNoRoute)
+	_, _, err = r.request("web:80", "hello", 10*time.Second)
+	require.ErrorIs(t, err, ErrNoSuchHost)
 }
 
-func TestAPodThatIsGoneIsUnreachableOnceItsNodeGivesUpToAskForIt(t *testing.T) {
-	r := newPodRig(t)
-	_, took, err := r.ask("10.244.2.9:80", "hello", 10*time.Second)
+func TestDeletedPodIsUnreachableAfterARPTimeout(t *testing.T) {
+	r := newPodFixture(t)
+	_, took, err := r.request("10.244.2.9:80", "hello", 10*time.Second)
 	require.EqualError(t, err, "dial tcp 10.244.2.9:80: connect: no route to host")
 	assert.Equal(t, 3*time.Second+2*time.Millisecond, took)
 	var second time.Duration
@@ -104,59 +104,59 @@ func TestAPodThatIsGoneIsUnreachableOnceItsNodeGivesUpToAskForIt(t *testing.T) {
 	assert.Equal(t, 3*time.Second+2*time.Millisecond, second, "who comes later waits for the same answer")
 
 	r.b.PowerOff()
-	_, _, err = r.ask("10.244.2.9:80", "hello", 10*time.Second)
+	_, _, err = r.request("10.244.2.9:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout, "a node that is off says nothing")
 }
 
-func TestRequestsUnderWayAreBrokenOffWhenTheirContainerEnds(t *testing.T) {
-	r := newPodRig(t)
+func TestInFlightRequestsAreResetWhenContainerExits(t *testing.T) {
+	r := newPodFixture(t)
 	r.k.Root().After(time.Second, "dies", func() {
 		r.sockets.Close()
 		r.scope.Kill("exited")
 	})
-	_, took, err := r.ask("10.244.2.7:80", "hang", 10*time.Second)
+	_, took, err := r.request("10.244.2.7:80", "hang", 10*time.Second)
 	require.ErrorIs(t, err, ErrReset)
 	assert.Equal(t, time.Second+time.Millisecond, took)
 }
 
-func TestCutsOfMachinesHoldForTheirPods(t *testing.T) {
-	r := newPodRig(t)
+func TestMachinePartitionAppliesToItsPods(t *testing.T) {
+	r := newPodFixture(t)
 	r.dc.Cut(r.a, r.b, false)
-	_, _, err := r.ask("10.244.2.7:80", "hello", 10*time.Second)
+	_, _, err := r.request("10.244.2.7:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout)
 	r.dc.Heal()
 	r.k.Root().After(time.Second, "rejected", func() {
 		r.dc.Cut(r.a, r.b, true)
 		r.dc.Cut(r.b, r.a, true)
 	})
-	_, took, err := r.ask("10.244.2.7:80", "hang", 10*time.Second)
+	_, took, err := r.request("10.244.2.7:80", "hang", 10*time.Second)
 	require.ErrorIs(t, err, ErrReset)
 	assert.Less(t, took, 1100*time.Millisecond)
-	_, _, err = r.ask("10.244.2.7:80", "hello", 10*time.Second)
+	_, _, err = r.request("10.244.2.7:80", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrRefused)
 }
 
-func TestAMachinesPacketFilterIsAskedForAddressesThatNoMachineHas(t *testing.T) {
-	r := newPodRig(t)
+func TestPacketFilterHandlesServiceAddresses(t *testing.T) {
+	r := newPodFixture(t)
 	verdicts := map[string]Verdict{"10.96.0.1": Translated, "10.96.0.2": Rejected, "10.96.0.3": Dropped}
 	r.a.Translate(func(host string, port int) (string, Verdict) {
 		assert.Equal(t, 443, port)
 		return "10.244.2.7:80", verdicts[host]
 	})
-	resp, _, err := r.ask("10.96.0.1:443", "hello", 10*time.Second)
+	resp, _, err := r.request("10.96.0.1:443", "hello", 10*time.Second)
 	require.NoError(t, err)
 	assert.Equal(t, "fine", resp)
-	_, took, err := r.ask("10.96.0.2:443", "hello", 10*time.Second)
+	_, took, err := r.request("10.96.0.2:443", "hello", 10*time.Second)
 	require.EqualError(t, err, "dial tcp 10.96.0.2:443: connect: connection refused")
 	assert.Less(t, took, time.Millisecond)
-	_, _, err = r.ask("10.96.0.3:443", "hello", 10*time.Second)
+	_, _, err = r.request("10.96.0.3:443", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout)
-	_, _, err = r.ask("10.96.0.4:443", "hello", 10*time.Second)
+	_, _, err = r.request("10.96.0.4:443", "hello", 10*time.Second)
 	require.ErrorIs(t, err, ErrDialTimeout, "no rule: the packets go nowhere")
 }
 
-func TestASYNThatIsSentAgainOnASlowLinkIsOneConnection(t *testing.T) {
-	r := newPodRig(t)
+func TestRetransmittedSYNCreatesOneConnection(t *testing.T) {
+	r := newPodFixture(t)
 	accepted := 0
 	server := r.b.Start("server", func(p *Process) {
 		_, err := p.Listen(80, func(*Conn) { accepted++ })
@@ -169,7 +169,7 @@ func TestASYNThatIsSentAgainOnASlowLinkIsOneConnection(t *testing.T) {
 		require.NoError(t, err)
 		connected++
 	})
-	run(t, r.k, 20*time.Second)
+	runUntil(t, r.k, 20*time.Second)
 	assert.True(t, server.Alive())
 	assert.Equal(t, []int{1, 1}, []int{accepted, connected})
 }

@@ -9,17 +9,17 @@ import (
 )
 
 // SpecialFile is the content of a device or socket file, which holds no data.
-type Special string
+type SpecialFile string
 
 // The kinds of special files.
 const (
-	CharDevice  Special = "character device"
-	BlockDevice Special = "block device"
-	SocketFile  Special = "socket"
+	CharDevice  SpecialFile = "character device"
+	BlockDevice SpecialFile = "block device"
+	SocketFile  SpecialFile = "socket"
 )
 
 // Size returns 0, since a special file holds no data.
-func (Special) Size() int64 { return 0 }
+func (SpecialFile) Size() int64 { return 0 }
 
 // MakeDir creates a directory and its parents. Directories that contain files exist implicitly.
 func (d *Disk) MakeDir(dir string) {
@@ -29,7 +29,7 @@ func (d *Disk) MakeDir(dir string) {
 }
 
 // keepParentDir ensures that the parent directory of a removed path continues to exist.
-func (d *Disk) emptied(removed string) { d.MakeDir(path.Dir(removed)) }
+func (d *Disk) keepParentDir(removed string) { d.MakeDir(path.Dir(removed)) }
 
 // IsDir reports whether path is a directory, either because it contains something or because it was created or emptied.
 func (d *Disk) IsDir(path string) bool {
@@ -94,11 +94,11 @@ func (d *Disk) renameDirs(from, to string) bool {
 // returns 0 if there is no such file.
 func (d *Disk) Modified(path string) sim.Time {
 	if f := d.files[path]; f != nil {
-		return f.at
+		return f.modified
 	}
 	latest := sim.Time(0)
 	for _, p := range d.List(path) {
-		latest = max(latest, d.files[p].at)
+		latest = max(latest, d.files[p].modified)
 	}
 	return latest
 }
@@ -115,26 +115,26 @@ func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	}
 	for _, p := range source.List(from) {
 		copied := to + strings.TrimPrefix(p, from)
-		if err := d.Write(copied, source.files[p].now()); err != nil {
+		if err := d.Write(copied, source.files[p].currentContent()); err != nil {
 			return err
 		}
-		d.SetExecutable(copied, source.files[p].runs)
+		d.SetExecutable(copied, source.files[p].executable)
 	}
 	for _, p := range source.logPaths(from) {
 		name := to + strings.TrimPrefix(p, from)
-		d.note(change{path: name, ofLog: true, log: d.logs[name]})
-		d.logs[name] = &Log{disk: d, Allocated: source.logs[p].Allocated, dirty: d.machine.ran()}
+		d.addJournalEntry(journalEntry{path: name, isLog: true, log: d.logs[name]})
+		d.logs[name] = &Log{disk: d, Allocated: source.logs[p].Allocated, dirtySince: d.machine.runTime()}
 		d.logs[name].set(source.logs[p].Records())
 	}
 	return nil
 }
 
 // SetExecutable sets or clears a file's executable bit. It does nothing for logs and directories.
-func (d *Disk) SetExecutable(path string, may bool) {
+func (d *Disk) SetExecutable(path string, executable bool) {
 	if f := d.files[path]; f != nil {
-		f.runs = may
+		f.executable = executable
 	}
 }
 
 // Executable reports whether path is an executable file.
-func (d *Disk) Executable(path string) bool { return d.files[path] != nil && d.files[path].runs }
+func (d *Disk) Executable(path string) bool { return d.files[path] != nil && d.files[path].executable }

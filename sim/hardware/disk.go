@@ -24,7 +24,7 @@ var ErrNotExist = errors.New("no such file or directory")
 type Content interface{ Size() int64 }
 
 // LiveContent is the content of a file that a running program keeps writing. It is built only when the file is read.
-type Live interface {
+type LiveContent interface {
 	Content
 	Now() Content // returns the file's current content
 }
@@ -37,16 +37,16 @@ func (b Bytes) Size() int64 { return int64(len(b)) }
 
 // LazyText is the content of an ordinary file whose text is generated on first read. Value is the structured form of
 // the text, which lets readers skip parsing; it must not be modified.
-type Rendered struct {
-	Of   any
-	Text func() []byte
-	text Bytes
+type LazyText struct {
+	Value any
+	Text  func() []byte
+	text  Bytes
 }
 
 // Size returns the length in bytes.
-func (r *Rendered) Size() int64 { return int64(len(r.bytes())) }
+func (r *LazyText) Size() int64 { return int64(len(r.bytes())) }
 
-func (r *Rendered) bytes() Bytes {
+func (r *LazyText) bytes() Bytes {
 	if r.text == nil {
 		r.text = r.Text()
 	}
@@ -58,13 +58,13 @@ func (r *Rendered) bytes() Bytes {
 type Disk struct {
 	machine        *Machine
 	fsync          time.Duration // median fsync latency without faults
-	slow           time.Duration // overrides the fsync latency if positive
-	tail, slowTail *tail         // latency tails of the normal and the slow disk
+	slowFsync      time.Duration // overrides the fsync latency if positive
+	tail, slowTail *latencyTail  // latency tails of the normal and the slow disk
 	full           bool
-	bytes          int64 // total size of ordinary files
+	usedBytes      int64 // total size of ordinary files
 	fullSince      sim.Time
 	fullCause      sim.EventID
-	slowed         loss
+	slowOutage     outage
 	slowest        time.Duration // worst-case fsync latency during the most recent slowdown
 	files          map[string]*file
 	paths          []string // all file paths, sorted
@@ -72,22 +72,22 @@ type Disk struct {
 	dirs           map[string]bool // directories that were created or emptied; others exist implicitly through their files
 	busyUntil      sim.Time
 	watches        []*diskWatch
-	free           *fsync
+	free           *pendingSync
 	journal        journal
 }
 
 type file struct {
-	content   Content
-	synced    Content // the content that is durable; if nil, the file is empty after a power loss
-	at        sim.Time
-	dirt      dirt
-	writes    uint32
-	runs      bool // the file's executable bit
-	installed bool // the file was created before the machine's first boot
+	content    Content
+	synced     Content // the content that is durable; if nil, the file is empty after a power loss
+	modified   sim.Time
+	dirty      dirtyState
+	writes     uint32
+	executable bool // the file's executable bit
+	installed  bool // the file was created before the machine's first boot
 }
 
-func (f *file) now() Content {
-	if live, ok := f.content.(Live); ok {
+func (f *file) currentContent() Content {
+	if live, ok := f.content.(LiveContent); ok {
 		return live.Now()
 	}
 	return f.content
@@ -100,7 +100,7 @@ type diskWatch struct {
 }
 
 func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
-	return &Disk{machine: m, fsync: fsync, tail: newTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
+	return &Disk{machine: m, fsync: fsync, tail: newLatencyTail(fsync, p99), files: map[string]*file{}, logs: map[string]*Log{},
 		dirs: map[string]bool{}}
 }
 
@@ -109,7 +109,7 @@ func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
 const diskSize = 128 << 20
 
 // ordinarySize returns the length of Bytes content. Other content types do not count toward diskSize.
-func ordinary(content Content) int64 {
+func ordinarySize(content Content) int64 {
 	if b, ok := content.(Bytes); ok {
 		return int64(len(b))
 	}
@@ -117,11 +117,11 @@ func ordinary(content Content) int64 {
 }
 
 // Available returns the number of bytes still available for ordinary files.
-func (d *Disk) Room() int64 {
+func (d *Disk) Available() int64 {
 	if d.full {
 		return 0
 	}
-	return diskSize - d.bytes
+	return diskSize - d.usedBytes
 }
 
 // Used returns the total size of all files and logs, in bytes.
@@ -133,12 +133,14 @@ func (d *Disk) Used() (bytes int64) {
 }
 
 // Write truncates and rewrites a file, creating it if needed. It returns ErrNoSpace or ErrIsDir on failure.
-func (d *Disk) Write(path string, content Content) error { return d.write(path, content, anew) }
+func (d *Disk) Write(path string, content Content) error {
+	return d.write(path, content, writeTruncate)
+}
 
 // Append is like Write, but treats the write as an append. content is the whole file, including its previous content.
-func (d *Disk) Append(path string, content Content) error { return d.write(path, content, appended) }
+func (d *Disk) Append(path string, content Content) error { return d.write(path, content, writeAppend) }
 
-func (d *Disk) write(path string, content Content, how writing) error {
+func (d *Disk) write(path string, content Content, how writeMode) error {
 	switch {
 	case path == "/":
 		return ErrIsDir
@@ -146,41 +148,41 @@ func (d *Disk) write(path string, content Content, how writing) error {
 		return ErrNoSpace
 	}
 	f := d.files[path]
-	grows := ordinary(content)
+	grows := ordinarySize(content)
 	if f != nil {
-		grows -= ordinary(f.content)
+		grows -= ordinarySize(f.content)
 	}
-	if grows > 0 && d.bytes+grows > diskSize {
+	if grows > 0 && d.usedBytes+grows > diskSize {
 		return ErrNoSpace
 	}
 	if f == nil {
 		f = &file{installed: d.machine.boots == 0}
-		d.note(change{path: path})
-		d.place(path, f)
-		how = max(how, appended)
+		d.addJournalEntry(journalEntry{path: path})
+		d.setFile(path, f)
+		how = max(how, writeAppend)
 	}
-	d.soil(f, how)
-	d.bytes += grows
-	f.content, f.at = content, d.machine.dc.kernel.Now()
+	d.markDirty(f, how)
+	d.usedBytes += grows
+	f.content, f.modified = content, d.machine.dc.kernel.Now()
 	f.writes++
-	if how == atOnce || !d.machine.up {
-		f.clean()
-		d.forget(path)
+	if how == writeSync || !d.machine.up {
+		f.markClean()
+		d.commitPath(path)
 	}
 	d.notify(path)
 	return nil
 }
 
 // setFile links f at path, or unlinks path if f is nil.
-func (d *Disk) place(path string, f *file) {
+func (d *Disk) setFile(path string, f *file) {
 	i, there := slices.BinarySearch(d.paths, path)
 	if there {
-		d.bytes -= ordinary(d.files[path].content)
+		d.usedBytes -= ordinarySize(d.files[path].content)
 	}
 	switch {
 	case f != nil:
 		d.files[path] = f
-		d.bytes += ordinary(f.content)
+		d.usedBytes += ordinarySize(f.content)
 		if !there {
 			d.paths = slices.Insert(d.paths, i, path)
 		}
@@ -198,12 +200,14 @@ func (d *Disk) WriteFile(path string, data []byte) error { return d.Write(path, 
 func (d *Disk) WriteFileSync(path string, data []byte) error { return d.WriteSync(path, Bytes(data)) }
 
 // WriteSync is like WriteFileSync but takes any Content.
-func (d *Disk) WriteSync(path string, content Content) error { return d.write(path, content, atOnce) }
+func (d *Disk) WriteSync(path string, content Content) error {
+	return d.write(path, content, writeSync)
+}
 
 // Read returns a file's content, or ErrNotExist.
 func (d *Disk) Read(path string) (Content, error) {
 	if f := d.files[path]; f != nil {
-		return f.now(), nil
+		return f.currentContent(), nil
 	}
 	return nil, ErrNotExist
 }
@@ -220,7 +224,7 @@ func (d *Disk) ReadFile(path string) ([]byte, error) {
 
 // BytesOf returns the bytes of an ordinary file; ok is false for other content types.
 func BytesOf(content Content) (data []byte, ok bool) {
-	if r, ok := content.(*Rendered); ok {
+	if r, ok := content.(*LazyText); ok {
 		return r.bytes(), true
 	}
 	data, ok = content.(Bytes)
@@ -251,17 +255,17 @@ func (d *Disk) Remove(path string) bool {
 			continue
 		}
 		found = true
-		d.note(change{path: p, file: d.files[p]})
-		d.place(p, nil)
+		d.addJournalEntry(journalEntry{path: p, file: d.files[p]})
+		d.setFile(p, nil)
 		d.notify(p)
 	}
 	for _, p := range d.logPaths(path) {
 		found = true
-		d.note(change{path: p, ofLog: true, log: d.logs[p]})
+		d.addJournalEntry(journalEntry{path: p, isLog: true, log: d.logs[p]})
 		delete(d.logs, p)
 	}
 	if found {
-		d.emptied(path)
+		d.keepParentDir(path)
 	}
 	return found
 }
@@ -278,18 +282,18 @@ func (d *Disk) Rename(from, to string) error {
 		target := to + strings.TrimPrefix(p, from)
 		old := d.files[target]
 		d.Remove(p)
-		d.note(change{path: target, file: old})
-		d.place(target, f)
-		if old != nil && f.dirt.due == expiry {
-			d.soil(f, anew)
+		d.addJournalEntry(journalEntry{path: target, file: old})
+		d.setFile(target, f)
+		if old != nil && f.dirty.trigger == flushOnExpiry {
+			d.markDirty(f, writeTruncate)
 		}
 		d.notify(target)
 	}
 	for _, p := range d.logPaths(from) {
 		moved = true
 		target := to + strings.TrimPrefix(p, from)
-		d.note(change{path: p, ofLog: true, log: d.logs[p]})
-		d.note(change{path: target, ofLog: true, log: d.logs[target]})
+		d.addJournalEntry(journalEntry{path: p, isLog: true, log: d.logs[p]})
+		d.addJournalEntry(journalEntry{path: target, isLog: true, log: d.logs[target]})
 		d.logs[target] = d.logs[p]
 		delete(d.logs, p)
 	}
@@ -311,22 +315,22 @@ func (d *Disk) logPaths(path string) []string {
 }
 
 // syncLatency returns the current median and tail of the fsync latency.
-func (d *Disk) speed() (time.Duration, *tail) {
-	if d.slow > 0 {
-		return d.slow, d.slowTail
+func (d *Disk) syncLatency() (time.Duration, *latencyTail) {
+	if d.slowFsync > 0 {
+		return d.slowFsync, d.slowTail
 	}
 	return d.fsync, d.tail
 }
 
 // LongestSync returns the current worst-case fsync latency.
 func (d *Disk) LongestSync() time.Duration {
-	median, tail := d.speed()
+	median, tail := d.syncLatency()
 	return median + tail.longest()
 }
 
 // drawSync returns a random latency for one fsync.
 func (d *Disk) drawSync() time.Duration {
-	median, tail := d.speed()
+	median, tail := d.syncLatency()
 	if tail == nil {
 		return median
 	}
@@ -339,29 +343,29 @@ func (d *Disk) Wait(s *sim.Scope, done func()) { s.After(d.drawSync(), "fsync", 
 // SetSlow sets the disk's fsync latency; 0 restores normal speed. If p99 is greater than fsync, latencies have a long
 // tail with fsync as the median.
 func (d *Disk) SetSlow(fsync, p99 time.Duration) {
-	d.machine.dc.Stir()
-	d.slow, d.slowTail = fsync, newTail(fsync, p99)
+	d.machine.dc.Wake()
+	d.slowFsync, d.slowTail = fsync, newLatencyTail(fsync, p99)
 	if max(fsync, p99) > d.fsync {
 		d.slowest = d.LongestSync()
-		d.slowed.begin(d.machine.dc.kernel)
+		d.slowOutage.begin(d.machine.dc.kernel)
 	} else {
-		d.slowed.end(d.machine.dc.kernel)
+		d.slowOutage.end(d.machine.dc.kernel)
 	}
 }
 
 // SlowCause returns the trace event that raised the fsync latency to atLeast or more at some point since the given
 // time, or 0 if there is none.
-func (d *Disk) Slowed(atLeast time.Duration, since sim.Time) sim.EventID {
-	if d.slowest < atLeast || d.slowed.until < since {
+func (d *Disk) SlowCause(atLeast time.Duration, since sim.Time) sim.EventID {
+	if d.slowest < atLeast || d.slowOutage.until < since {
 		return 0
 	}
-	return d.slowed.by
+	return d.slowOutage.cause
 }
 
 // SetFull sets whether writes fail with ErrNoSpace.
 func (d *Disk) SetFull(full bool) {
 	k := d.machine.dc.kernel
-	d.machine.dc.Stir()
+	d.machine.dc.Wake()
 	d.full = full
 	d.fullSince = k.Now()
 	d.fullCause = k.Cause()
@@ -376,10 +380,10 @@ func (d *Disk) FullSince() (full bool, since sim.Time, cause sim.EventID) {
 }
 
 // Wipe erases everything on the disk, simulating its loss.
-func (d *Disk) Lose() {
-	d.machine.dc.Stir()
+func (d *Disk) Wipe() {
+	d.machine.dc.Wake()
 	defer clear(d.dirs)
-	d.machine.outputs, d.machine.lastWords = nil, nil
+	d.machine.logs, d.machine.exitErrors = nil, nil
 	for _, p := range append([]string(nil), d.paths...) {
 		d.Remove(p)
 	}
@@ -422,7 +426,7 @@ func (d *Disk) Size(path string) int64 {
 		return l.Allocated
 	}
 	if f := d.files[path]; f != nil {
-		return f.now().Size()
+		return f.currentContent().Size()
 	}
 	return 0
 }

@@ -11,14 +11,14 @@ import (
 	"ksim/sim"
 )
 
-func TestRootDirectoryIsNoFile(t *testing.T) {
-	_, _, a, _ := pairOf(t)
+func TestRootDirectoryCannotBeWritten(t *testing.T) {
+	_, _, a, _ := newMachinePair(t)
 	require.ErrorIs(t, a.Disk().WriteFile("/", []byte("x")), ErrIsDir)
 	require.Empty(t, a.Disk().Entries("/"))
 }
 
 func TestOnlySyncedContentSurvivesPowerLoss(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	disk := a.Disk()
 	process := a.Start("writer", func(p *Process) {
 		require.NoError(t, disk.WriteFile("/var/lib/synced", []byte("1")))
@@ -28,7 +28,7 @@ func TestOnlySyncedContentSurvivesPowerLoss(t *testing.T) {
 			require.NoError(t, disk.WriteFile("/var/lib/new", []byte("3")))
 		})
 	})
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	text, err := disk.ReadFile("/var/lib/synced")
 	require.NoError(t, err)
 	require.Equal(t, "2", string(text), "what is written is seen before it is synced")
@@ -42,18 +42,18 @@ func TestOnlySyncedContentSurvivesPowerLoss(t *testing.T) {
 }
 
 func TestCleanShutdownLosesNothing(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	require.NoError(t, a.Disk().WriteFile("/x", []byte("1")))
 	off := sim.Time(-1)
 	a.Shutdown(func() { off = k.Now() })
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	require.False(t, a.Up())
 	require.Equal(t, sim.Time(0), off)
 	require.True(t, a.Disk().Exists("/x"))
 }
 
-func TestSyncsAreDoneOneAfterTheOther(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+func TestSyncsAreSerialized(t *testing.T) {
+	k, _, a, _ := newMachinePair(t)
 	var done []sim.Time
 	log := a.Disk().OpenLog("/wal")
 	for i := range 3 {
@@ -62,25 +62,25 @@ func TestSyncsAreDoneOneAfterTheOther(t *testing.T) {
 	}
 	a.Disk().SetSlow(500*time.Millisecond, 0)
 	log.Sync(a.Scope(), func() { done = append(done, k.Now()) })
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	ms := sim.Time(time.Millisecond)
 	require.Equal(t, []sim.Time{1 * ms, 2 * ms, 3 * ms, 503 * ms}, done)
 }
 
-func TestFullDiskRefusesAndLostDiskIsEmpty(t *testing.T) {
-	_, _, a, _ := pairOf(t)
+func TestFullDiskRejectsWritesAndWipedDiskIsEmpty(t *testing.T) {
+	_, _, a, _ := newMachinePair(t)
 	disk := a.Disk()
 	require.NoError(t, disk.WriteFile("/d/x", nil))
 	disk.SetFull(true)
 	require.ErrorIs(t, disk.WriteFile("/d/y", nil), ErrNoSpace)
 	require.ErrorIs(t, disk.OpenLog("/wal").Append(1), ErrNoSpace)
 	disk.SetFull(false)
-	disk.Lose()
+	disk.Wipe()
 	require.False(t, disk.Exists("/d"))
 }
 
-func TestDirectoriesStayWhenTheyAreEmptiedAndMoveWithWhatIsInThem(t *testing.T) {
-	_, _, a, _ := pairOf(t)
+func TestEmptiedDirectoriesRemainAndRenameMovesContents(t *testing.T) {
+	_, _, a, _ := newMachinePair(t)
 	disk := a.Disk()
 	require.NoError(t, disk.WriteFile("/etc/manifests/a.yaml", nil))
 	disk.MakeDir("/tmp/backup")
@@ -97,19 +97,19 @@ func TestDirectoriesStayWhenTheyAreEmptiedAndMoveWithWhatIsInThem(t *testing.T) 
 }
 
 func TestWatchesSeeWritesAndRemovalsBelowTheirDirectory(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	var seen []string
 	a.Disk().Watch("/etc/kubernetes/manifests", a.Scope(), func(path string) { seen = append(seen, path) })
 	require.NoError(t, a.Disk().WriteFile("/etc/kubernetes/manifests/etcd.yaml", nil))
 	require.NoError(t, a.Disk().WriteFile("/etc/other", nil))
 	require.NoError(t, a.Disk().Rename("/etc/kubernetes/manifests/etcd.yaml", "/tmp/etcd.yaml"))
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	require.Equal(t, []string{"/etc/kubernetes/manifests/etcd.yaml", "/etc/kubernetes/manifests/etcd.yaml"}, seen)
 	require.True(t, a.Disk().Exists("/tmp/etcd.yaml"))
 }
 
 // TestLogKeepsAllSyncedRecordsAfterCrash compares a log with a reference model under random appends, syncs and crashes.
-func TestLogAfterACrashIsAPrefixThatHoldsAllThatWasConfirmed(t *testing.T) {
+func TestLogKeepsAllSyncedRecordsAfterCrash(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := sim.New(rapid.Uint64().Draw(t, "seed"))
 		defer k.Close()
@@ -150,10 +150,10 @@ func TestLogAfterACrashIsAPrefixThatHoldsAllThatWasConfirmed(t *testing.T) {
 }
 
 func TestProcessesEndWithTheirExitStatus(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	var ends []string
 	note := func(name string) func(ExitStatus) {
-		return func(s ExitStatus) { ends = append(ends, fmt.Sprintf("%s %s %d %s", k.Now(), name, s.Code, s.Why)) }
+		return func(s ExitStatus) { ends = append(ends, fmt.Sprintf("%s %s %d %s", k.Now(), name, s.Code, s.Reason)) }
 	}
 	outside := k.Root().Child("observer")
 	plain := a.Start("plain", func(*Process) {})
@@ -164,35 +164,35 @@ func TestProcessesEndWithTheirExitStatus(t *testing.T) {
 	plain.Wait(outside, note("plain"))
 	graceful.Wait(outside, note("graceful"))
 	stuck.Wait(outside, note("stuck"))
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	stuck.Signal(SIGSTOP)
 	for _, p := range []*Process{plain, graceful, stuck} {
 		p.Signal(SIGTERM)
 	}
-	run(t, k, 5*time.Second)
+	runUntil(t, k, 5*time.Second)
 	require.Len(t, a.Processes(), 1, "a stopped process does not even die of SIGTERM")
 	stuck.Signal(SIGCONT)
-	run(t, k, 6*time.Second)
+	runUntil(t, k, 6*time.Second)
 	require.Equal(t, []string{"0:00.010 plain 143 terminated", "0:01.010 graceful 0 drained",
 		"0:05.000 stuck 143 terminated"}, ends)
 }
 
-func TestClocksJumpAndTheKernelDoesNot(t *testing.T) {
-	k, _, a, b := pairOf(t)
-	run(t, k, time.Minute)
+func TestClockSkewDoesNotAffectVirtualTime(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
+	runUntil(t, k, time.Minute)
 	a.Clock().Skew(30 * time.Second)
 	require.Equal(t, 30*time.Second, a.Clock().Now().Sub(b.Clock().Now()))
 	require.Equal(t, k.Wall(k.Now()), b.Clock().Now())
 }
 
-func TestLossMakesMessagesLateButNeitherLostNorOvertaken(t *testing.T) {
-	k, d, a, b := pairOf(t)
+func TestPacketLossDelaysButNeverDropsOrReordersMessages(t *testing.T) {
+	k, d, a, b := newMachinePair(t)
 	var got []int
 	b.Start("sink", func(p *Process) {
 		_, err := p.Listen(80, func(c *Conn) { c.OnMessage(func(m any) { got = append(got, m.(int)) }) })
 		require.NoError(t, err)
 	})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	d.DropLink(a, b, 300_000)
 	a.Start("source", func(p *Process) {
 		p.Dial("b:80", time.Minute, func(c *Conn, err error) {
@@ -202,7 +202,7 @@ func TestLossMakesMessagesLateButNeitherLostNorOvertaken(t *testing.T) {
 			}
 		})
 	})
-	run(t, k, 5*time.Minute)
+	runUntil(t, k, 5*time.Minute)
 	require.Len(t, got, 100)
 	for i, v := range got {
 		require.Equal(t, i, v)
@@ -210,11 +210,11 @@ func TestLossMakesMessagesLateButNeitherLostNorOvertaken(t *testing.T) {
 }
 
 func TestRecordsThatWereNotSyncedAreGoneAfterACrash(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	log := a.Disk().OpenLog("/wal")
 	require.NoError(t, log.Append("synced"))
 	log.Sync(a.Scope(), func() {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	require.NoError(t, log.Append("under way"))
 	log.Sync(a.Scope(), func() { t.Error("a crash ends the sync") })
 	require.NoError(t, log.Append("never synced"))
@@ -222,12 +222,12 @@ func TestRecordsThatWereNotSyncedAreGoneAfterACrash(t *testing.T) {
 	require.Equal(t, []any{"synced"}, a.Disk().OpenLog("/wal").Records())
 }
 
-func TestReleasedRecordsAreGoneAndTheirMemoryServesAgain(t *testing.T) {
-	_, _, a, _ := pairOf(t)
+func TestReleaseDropsRecordsAndReusesMemory(t *testing.T) {
+	_, _, a, _ := newMachinePair(t)
 	log := a.Disk().OpenLog("/wal")
 	record, asked := any("record"), []any{}
 	fill := func() {
-		for range 3 * logPart {
+		for range 3 * logChunkSize {
 			require.NoError(t, log.Append(record))
 		}
 	}
@@ -250,15 +250,15 @@ func TestReleasedRecordsAreGoneAndTheirMemoryServesAgain(t *testing.T) {
 }
 
 // fakeLiveContent is a LiveContent whose text the test can change.
-type live struct{ text *string }
+type fakeLiveContent struct{ text *string }
 
-func (l live) Now() Content { return Bytes(*l.text) }
-func (l live) Size() int64  { return l.Now().Size() }
+func (l fakeLiveContent) Now() Content { return Bytes(*l.text) }
+func (l fakeLiveContent) Size() int64  { return l.Now().Size() }
 
-func TestCopiesOfAFileThatIsWrittenKeepWhatItHeld(t *testing.T) {
-	_, _, a, _ := pairOf(t)
+func TestCopyOfLiveFileIsASnapshot(t *testing.T) {
+	_, _, a, _ := newMachinePair(t)
 	disk, text := a.Disk(), "one"
-	require.NoError(t, disk.Write("/data/db", live{&text}))
+	require.NoError(t, disk.Write("/data/db", fakeLiveContent{&text}))
 	require.NoError(t, disk.CopyDir(disk, "/data", "/copy"))
 	text = "twenty"
 	for path, want := range map[string]string{"/data/db": "twenty", "/copy/db": "one"} {
@@ -271,11 +271,11 @@ func TestCopiesOfAFileThatIsWrittenKeepWhatItHeld(t *testing.T) {
 
 // An idle message still occupies the connection, so later messages arrive at the same time as they would after a real
 // message.
-func TestAnIdleMessageDelaysWhatFollowsAndWakesNobody(t *testing.T) {
+func TestIdleMessageDelaysLaterMessagesWithoutAnEvent(t *testing.T) {
 	var arrivals [2]sim.Time
 	var steps [2]uint64
 	for i, first := range [...]func(*Conn){func(c *Conn) { c.Send("first") }, (*Conn).SendIdle} {
-		k, d, a, b := pairOf(t)
+		k, d, a, b := newMachinePair(t)
 		d.DropLink(a, b, 900_000)
 		b.Start("sink", func(p *Process) {
 			_, err := p.Listen(80, func(c *Conn) {
@@ -294,7 +294,7 @@ func TestAnIdleMessageDelaysWhatFollowsAndWakesNobody(t *testing.T) {
 				c.Send("second")
 			})
 		})
-		run(t, k, time.Hour)
+		runUntil(t, k, time.Hour)
 		steps[i] = k.Steps()
 	}
 	require.NotZero(t, arrivals[0])

@@ -116,8 +116,8 @@ func (m *Machine) Faults() Faults {
 	if m.disk.full {
 		faults = append(faults, Fault{Kind: FaultDiskFull})
 	}
-	if longTail := m.disk.slowTail != nil; longTail || m.disk.slow > 0 {
-		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slow, LongTail: longTail})
+	if longTail := m.disk.slowTail != nil; longTail || m.disk.slowFsync > 0 {
+		faults = append(faults, Fault{Kind: FaultSlowDisk, Delay: m.disk.slowFsync, LongTail: longTail})
 	}
 	if skew := m.clock.skew.Truncate(time.Second); skew != 0 {
 		faults = append(faults, Fault{Kind: FaultClockSkew, Skew: skew})
@@ -141,7 +141,7 @@ func (n *network) machineFaults(m *Machine) Faults {
 		if peer == m || peer.isolated { // An isolated peer reports that fault itself.
 			continue
 		}
-		cutOut, cutIn := n.cut(m, peer), n.cut(peer, m)
+		cutOut, cutIn := n.isCut(m, peer), n.isCut(peer, m)
 		switch {
 		case cutOut && cutIn:
 			partitioned.Peers = append(partitioned.Peers, peer.Name)

@@ -11,7 +11,7 @@ import (
 
 // A connection to a floating IP breaks when one of its packets reaches a machine other than the original server. A
 // connection that is idle or retransmitting in the meantime resumes when the IP moves back.
-func TestAConnectionOutlivesTheAbsenceOfItsAddressIfNoOtherMachineGetsItsPackets(t *testing.T) {
+func TestConnectionSurvivesIPMoveUnlessPacketsReachNewHolder(t *testing.T) {
 	for name, c := range map[string]struct { // any order: the test cases are independent
 		takes, sends bool
 		err          error
@@ -21,40 +21,40 @@ func TestAConnectionOutlivesTheAbsenceOfItsAddressIfNoOtherMachineGetsItsPackets
 		"another has it, and hears nothing": {true, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k, d, a, b := pairOf(t)
+			k, d, a, b := newMachinePair(t)
 			other := d.AddMachine(MachineSpec{Name: "c"})
 			other.PowerOn()
 			d.AddAddress("shared", "10.0.0.10")
-			echo(b)
-			echo(other)
+			startEchoServer(b)
+			startEchoServer(other)
 			b.TakeAddress("shared")
-			run(t, k, 10*time.Millisecond)
+			runUntil(t, k, 10*time.Millisecond)
 			transport := NewTransport(a.Start("client", func(*Process) {}), TransportConfig{})
-			require.NoError(t, answerOf(t, k, transport))
+			require.NoError(t, requestFloatingIP(t, k, transport))
 			b.DropAddress("shared")
 			if c.takes {
 				other.TakeAddress("shared")
 			}
-			var asked *outcome
+			var asked *requestResult
 			if c.sends {
-				asked = ask(k, transport, "shared:80", 0)
+				asked = startRequest(k, transport, "shared:80", 0)
 			}
-			run(t, k, 2*time.Second)
+			runUntil(t, k, 2*time.Second)
 			other.DropAddress("shared")
 			b.TakeAddress("shared")
-			run(t, k, 10*time.Second)
+			runUntil(t, k, 10*time.Second)
 			if c.sends {
 				require.ErrorIs(t, asked.err, c.err)
 			}
 			require.Equal(t, c.err == nil, transport.Connected("shared:80"))
-			require.NoError(t, answerOf(t, k, transport))
+			require.NoError(t, requestFloatingIP(t, k, transport))
 		})
 	}
 }
 
-func answerOf(t *testing.T, k *sim.Kernel, transport *Transport) error {
-	asked := ask(k, transport, "shared:80", 0)
-	run(t, k, k.Now().Duration()+time.Second)
+func requestFloatingIP(t *testing.T, k *sim.Kernel, transport *Transport) error {
+	asked := startRequest(k, transport, "shared:80", 0)
+	runUntil(t, k, k.Now().Duration()+time.Second)
 	require.NotZero(t, asked.at)
 	return asked.err
 }

@@ -4,16 +4,16 @@ import "slices"
 
 // streamTable holds the requests in flight on a connection. IDs are stored inline, because a connection may carry many
 // watches and a lookup should not have to dereference each of them.
-type open[T any] []numbered[T]
+type streamTable[T any] []streamEntry[T]
 
-type numbered[T any] struct {
-	id uint32
-	of *T
+type streamEntry[T any] struct {
+	id    uint32
+	value *T
 }
 
-func (o *open[T]) add(id uint32, of *T) { *o = append(*o, numbered[T]{id, of}) }
+func (o *streamTable[T]) add(id uint32, of *T) { *o = append(*o, streamEntry[T]{id, of}) }
 
-func (o open[T]) find(id uint32) int {
+func (o streamTable[T]) find(id uint32) int {
 	for i := len(o) - 1; i >= 0; i-- {
 		if o[i].id == id {
 			return i
@@ -23,12 +23,12 @@ func (o open[T]) find(id uint32) int {
 }
 
 // take removes and returns the entry with the given ID, or nil if there is none.
-func (o *open[T]) take(id uint32) *T {
+func (o *streamTable[T]) take(id uint32) *T {
 	i := o.find(id)
 	if i < 0 {
 		return nil
 	}
-	of := (*o)[i].of
+	of := (*o)[i].value
 	*o = slices.Delete(*o, i, i+1)
 	return of
 }
@@ -38,7 +38,7 @@ func (o *open[T]) take(id uint32) *T {
 type HTTPGet interface{ HTTPPath() string }
 
 // HTTPResponse is implemented by responses to an HTTPGet, which have an HTTP status and a body.
-type HTTPAnswer interface {
+type HTTPResponse interface {
 	HTTPStatus() (status int, body string)
 }
 
@@ -53,7 +53,7 @@ type Server struct {
 type serverConn struct {
 	server *Server
 	conn   *Conn
-	calls  open[Call]
+	calls  streamTable[Call]
 	secure bool // the TLS handshake has succeeded; see Call.Handshake
 }
 
@@ -61,11 +61,11 @@ type serverConn struct {
 type Call struct {
 	Request any
 
-	conn     *serverConn
-	id       uint32
-	done     bool
-	onCancel func()
-	onMore   func(msg any)
+	conn      *serverConn
+	id        uint32
+	done      bool
+	onCancel  func()
+	onMessage func(msg any)
 }
 
 // Handshake simulates the TLS handshake of the call's connection. It returns the result of check, which is not called
@@ -101,7 +101,7 @@ func (s *Server) Accept(conn *Conn) {
 	conn.OnClose(func(error) { sc.end() })
 	conn.deliverTo(sc)
 	if s.draining {
-		conn.send(frame{kind: goAway})
+		conn.send(frame{kind: frameGoAway})
 	}
 }
 
@@ -126,7 +126,7 @@ func (s *Server) Drain() {
 	s.draining = true
 	s.stopListening()
 	for _, sc := range s.conns {
-		sc.conn.send(frame{kind: goAway})
+		sc.conn.send(frame{kind: frameGoAway})
 	}
 }
 
@@ -147,23 +147,23 @@ func (s *Server) stopListening() {
 
 func (sc *serverConn) receive(f frame) {
 	switch f.kind {
-	case request:
-		call := sc.conn.net.calls.Take()
+	case frameRequest:
+		call := sc.conn.net.calls.Get()
 		call.Request = f.payload
 		call.conn = sc
 		call.id = f.id
 		sc.calls.add(f.id, call)
 		sc.server.handler(call)
-	case message:
-		if i := sc.calls.find(f.id); i >= 0 && sc.calls[i].of.onMore != nil {
-			sc.calls[i].of.onMore(f.payload)
+	case frameMessage:
+		if i := sc.calls.find(f.id); i >= 0 && sc.calls[i].value.onMessage != nil {
+			sc.calls[i].value.onMessage(f.payload)
 		}
-	case cancelled:
+	case frameCancel:
 		if call := sc.calls.take(f.id); call != nil {
 			call.abandon()
 		}
-	case ping:
-		sc.conn.send(frame{kind: pong})
+	case framePing:
+		sc.conn.send(frame{kind: framePong})
 	}
 }
 
@@ -177,8 +177,8 @@ func (sc *serverConn) end() {
 	calls := sc.calls
 	sc.calls = nil
 	for _, call := range calls {
-		if call.of.conn == sc && call.of.id == call.id { // skip a Call that has been recycled for another request
-			call.of.abandon()
+		if call.value.conn == sc && call.value.id == call.id { // skip a Call that has been recycled for another request
+			call.value.abandon()
 		}
 	}
 }
@@ -191,7 +191,7 @@ func (c *Call) abandon() {
 }
 
 // Release recycles a completed call. Nothing may refer to the call afterward.
-func (c *Call) Release() { c.conn.conn.net.calls.Give(c) }
+func (c *Call) Release() { c.conn.conn.net.calls.Put(c) }
 
 // Done reports whether the call has been answered or canceled.
 func (c *Call) Done() bool { return c.done }
@@ -201,7 +201,7 @@ func (c *Call) Done() bool { return c.done }
 func (c *Call) OnCancel(fn func()) { c.onCancel = fn }
 
 // OnMessage sets the callback for subsequent messages that the client sends with Exchange.Send.
-func (c *Call) OnMessage(fn func(msg any)) { c.onMore = fn }
+func (c *Call) OnMessage(fn func(msg any)) { c.onMessage = fn }
 
 // Remote returns the name of the machine that the request came from, which may be a load balancer.
 func (c *Call) Remote() string { return c.conn.conn.Remote() }
@@ -221,12 +221,12 @@ func (c *Call) end(payload any, err error) {
 	}
 	c.done = true
 	c.conn.calls.take(c.id)
-	c.conn.conn.send(frame{kind: reply, id: c.id, payload: payload, err: err})
+	c.conn.conn.send(frame{kind: frameReply, id: c.id, payload: payload, err: err})
 }
 
 // Send sends one message of a stream; Reply or Fail ends the stream.
 func (c *Call) Send(payload any) {
 	if !c.done {
-		c.conn.conn.send(frame{kind: message, id: c.id, payload: payload})
+		c.conn.conn.send(frame{kind: frameMessage, id: c.id, payload: payload})
 	}
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // newMachinePair returns two running machines with a fixed latency of 1 ms between them.
-func pairOf(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
+func newMachinePair(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
 	k := sim.New(1)
-	k.Break(thorough.Without())
+	k.Break(thorough.BrokenMechanism())
 	t.Cleanup(k.Close)
 	d := New(k, NetworkConfig{Latency: time.Millisecond})
 	a := d.AddMachine(MachineSpec{Name: "a", Fsync: time.Millisecond})
@@ -24,112 +24,112 @@ func pairOf(t *testing.T) (*sim.Kernel, *Datacenter, *Machine, *Machine) {
 }
 
 // requestResult is the result of a request and the time it arrived.
-type outcome struct {
+type requestResult struct {
 	at   sim.Time
 	resp any
 	err  error
 }
 
 // startRequest sends a request and returns a requestResult that is filled in when the request completes.
-func ask(k *sim.Kernel, t *Transport, addr string, within time.Duration) *outcome {
-	o := &outcome{at: -1}
-	t.Start(addr, "hello", within, func(resp any, err error) { *o = outcome{k.Now(), resp, err} })
+func startRequest(k *sim.Kernel, t *Transport, addr string, within time.Duration) *requestResult {
+	o := &requestResult{at: -1}
+	t.Start(addr, "hello", within, func(resp any, err error) { *o = requestResult{k.Now(), resp, err} })
 	return o
 }
 
 // startEchoServer starts a server on the machine that echoes each request.
-func echo(m *Machine) *Process {
+func startEchoServer(m *Machine) *Process {
 	return m.Start("echo", func(p *Process) {
 		_, err := p.Serve(80, func(c *Call) { c.Reply(c.Request) })
 		sim.Assert(err == nil, "serve: %v", err)
 	})
 }
 
-func run(t *testing.T, k *sim.Kernel, until time.Duration) {
+func runUntil(t *testing.T, k *sim.Kernel, until time.Duration) {
 	require.NoError(t, k.RunUntil(sim.Time(until)))
 }
 
 func TestRequestTakesADialAndARoundTrip(t *testing.T) {
-	k, _, a, b := pairOf(t)
-	echo(b)
+	k, _, a, b := newMachinePair(t)
+	startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	first := ask(k, transport, "b:80", time.Second)
-	run(t, k, 100*time.Millisecond)
+	first := startRequest(k, transport, "b:80", time.Second)
+	runUntil(t, k, 100*time.Millisecond)
 	require.NoError(t, first.err)
 	require.Equal(t, "hello", first.resp)
 	require.Equal(t, sim.Time(14*time.Millisecond), first.at)
-	second := ask(k, transport, "b:80", time.Second)
-	run(t, k, time.Second)
+	second := startRequest(k, transport, "b:80", time.Second)
+	runUntil(t, k, time.Second)
 	require.Equal(t, sim.Time(102*time.Millisecond), second.at, "the connection is kept")
 }
 
-func TestDialIsRefusedWhereNobodyListensAndTimesOutInSilence(t *testing.T) {
-	k, _, a, b := pairOf(t)
+func TestDialIsRefusedOnClosedPortAndTimesOutOnDeadMachine(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
-	refused := ask(k, NewTransport(client, TransportConfig{}), "b:80", 0)
-	run(t, k, time.Second)
+	runUntil(t, k, 10*time.Millisecond)
+	refused := startRequest(k, NewTransport(client, TransportConfig{}), "b:80", 0)
+	runUntil(t, k, time.Second)
 	require.ErrorIs(t, refused.err, ErrRefused)
 	require.EqualError(t, refused.err, "dial tcp 10.0.0.12:80: connect: connection refused")
 	b.PowerOff()
-	silent := ask(k, NewTransport(client, TransportConfig{}), "b:80", 0)
-	run(t, k, time.Minute)
+	silent := startRequest(k, NewTransport(client, TransportConfig{}), "b:80", 0)
+	runUntil(t, k, time.Minute)
 	require.ErrorIs(t, silent.err, ErrDialTimeout)
 	require.Equal(t, sim.Time(31*time.Second), silent.at)
 }
 
-func TestDialFailsNoLaterRequestInTheMemoryOfItsOwn(t *testing.T) {
-	k, _, a, b := pairOf(t)
+func TestFailedDialDoesNotFailReusedExchange(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	b.PowerOff()
 	transport := NewTransport(client, TransportConfig{})
 	x := &Exchange{}
 	ended := sim.Time(0)
-	transport.Begin(x, "b:80", 1, answered(func(any, error) { t.Error("it was given up") }))
-	run(t, k, 11*time.Second)
+	transport.Begin(x, "b:80", 1, responseFunc(func(any, error) { t.Error("it was given up") }))
+	runUntil(t, k, 11*time.Second)
 	x.Cancel()
-	transport.Begin(x, "b:80", 2, answered(func(any, error) { ended = k.Now() }))
-	run(t, k, time.Minute)
+	transport.Begin(x, "b:80", 2, responseFunc(func(any, error) { ended = k.Now() }))
+	runUntil(t, k, time.Minute)
 	require.Equal(t, sim.Time(41*time.Second), ended)
 }
 
-func TestEndOfAConnectionEndsNoNewRequestInTheMemoryOfAnOldOne(t *testing.T) {
-	k, _, a, b := pairOf(t)
+func TestConnectionEndDoesNotFailReusedExchange(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
 	server := b.Start("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	first := &Exchange{}
 	second := &Exchange{}
 	met := error(nil)
-	transport.Begin(first, "b:80", 1, answered(func(any, error) {
+	transport.Begin(first, "b:80", 1, responseFunc(func(any, error) {
 		second.Cancel()
-		transport.Begin(second, "b:80", 3, answered(func(_ any, err error) { met = err }))
+		transport.Begin(second, "b:80", 3, responseFunc(func(_ any, err error) { met = err }))
 	}))
-	transport.Begin(second, "b:80", 2, answered(func(any, error) { t.Error("it was given up") }))
-	run(t, k, time.Second)
+	transport.Begin(second, "b:80", 2, responseFunc(func(any, error) { t.Error("it was given up") }))
+	runUntil(t, k, time.Second)
 	server.Signal(SIGKILL)
-	run(t, k, 2*time.Second)
+	runUntil(t, k, 2*time.Second)
 	require.ErrorIs(t, met, ErrRefused)
 }
 
 func TestDeathOfTheServerProcessIsNoticedOneLatencyLater(t *testing.T) {
-	k, _, a, b := pairOf(t)
+	k, _, a, b := newMachinePair(t)
 	server := b.Start("mute", func(p *Process) { _, _ = p.Serve(80, func(*Call) {}) })
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
-	o := ask(k, NewTransport(client, TransportConfig{}), "b:80", 0)
-	run(t, k, time.Second)
+	runUntil(t, k, 10*time.Millisecond)
+	o := startRequest(k, NewTransport(client, TransportConfig{}), "b:80", 0)
+	runUntil(t, k, time.Second)
 	server.Signal(SIGKILL)
-	run(t, k, 2*time.Second)
+	runUntil(t, k, 2*time.Second)
 	require.ErrorIs(t, o.err, ErrReset)
 	require.Equal(t, sim.Time(1001*time.Millisecond), o.at)
 }
 
-func TestSilentServerIsGivenUp45SecondsAfterItsLastByte(t *testing.T) {
+func TestUnresponsiveServerIsDisconnectedAfter45Seconds(t *testing.T) {
 	for name, silence := range map[string]func(*Datacenter, *Machine, *Process){
 		"power loss": func(_ *Datacenter, b *Machine, _ *Process) { b.PowerOff() },
 		"isolated":   func(d *Datacenter, b *Machine, _ *Process) { d.Isolate(b) },
@@ -139,16 +139,16 @@ func TestSilentServerIsGivenUp45SecondsAfterItsLastByte(t *testing.T) {
 		"SIGSTOP":    func(_ *Datacenter, _ *Machine, p *Process) { p.Signal(SIGSTOP) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			k, d, a, b := pairOf(t)
-			server := echo(b)
+			k, d, a, b := newMachinePair(t)
+			server := startEchoServer(b)
 			client := a.Start("client", func(*Process) {})
-			run(t, k, 10*time.Millisecond)
+			runUntil(t, k, 10*time.Millisecond)
 			transport := NewTransport(client, TransportConfig{})
-			ask(k, transport, "b:80", 0)
-			run(t, k, 100*time.Millisecond)
+			startRequest(k, transport, "b:80", 0)
+			runUntil(t, k, 100*time.Millisecond)
 			silence(d, b, server)
-			o := ask(k, transport, "b:80", 0)
-			run(t, k, time.Minute)
+			o := startRequest(k, transport, "b:80", 0)
+			runUntil(t, k, time.Minute)
 			require.ErrorIs(t, o.err, ErrConnectionLost)
 			require.Equal(t, sim.Time(45*time.Second+14*time.Millisecond), o.at)
 		})
@@ -156,98 +156,98 @@ func TestSilentServerIsGivenUp45SecondsAfterItsLastByte(t *testing.T) {
 }
 
 func TestIdleButHealthyConnectionStaysOpen(t *testing.T) {
-	k, _, a, b := pairOf(t)
-	echo(b)
+	k, _, a, b := newMachinePair(t)
+	startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	ask(k, transport, "b:80", 0)
-	run(t, k, time.Hour)
+	startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, time.Hour)
 	require.True(t, transport.Connected("b:80"))
 }
 
-func TestWhatACutHeldFlowsOnHealing(t *testing.T) {
-	k, d, a, b := pairOf(t)
-	echo(b)
+func TestBlockedMessagesAreDeliveredAfterHeal(t *testing.T) {
+	k, d, a, b := newMachinePair(t)
+	startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	ask(k, transport, "b:80", 0)
-	run(t, k, 100*time.Millisecond)
+	startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 100*time.Millisecond)
 	d.Cut(b, a, false)
-	o := ask(k, transport, "b:80", 0)
-	run(t, k, 20*time.Second)
+	o := startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 20*time.Second)
 	require.Equal(t, sim.Time(-1), o.at)
 	d.Heal()
-	run(t, k, 21*time.Second)
+	runUntil(t, k, 21*time.Second)
 	require.NoError(t, o.err)
 	require.Equal(t, sim.Time(20*time.Second+time.Millisecond), o.at)
 }
 
 func TestOldConnectionToARebootedMachineIsResetByItsNextPacket(t *testing.T) {
-	k, _, a, b := pairOf(t)
-	echo(b)
+	k, _, a, b := newMachinePair(t)
+	startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	ask(k, transport, "b:80", 0)
-	run(t, k, 100*time.Millisecond)
+	startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 100*time.Millisecond)
 	b.PowerOff()
 	b.PowerOn()
-	o := ask(k, transport, "b:80", 0)
-	run(t, k, time.Second)
+	o := startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, time.Second)
 	require.ErrorIs(t, o.err, ErrReset)
 }
 
 func TestRejectingPartitionResetsAndRefuses(t *testing.T) {
-	k, d, a, b := pairOf(t)
-	echo(b)
+	k, d, a, b := newMachinePair(t)
+	startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	ask(k, transport, "b:80", 0)
-	run(t, k, 100*time.Millisecond)
+	startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 100*time.Millisecond)
 	d.Cut(a, b, true)
-	run(t, k, 200*time.Millisecond)
+	runUntil(t, k, 200*time.Millisecond)
 	require.False(t, transport.Connected("b:80"))
-	o := ask(k, transport, "b:80", 0)
-	run(t, k, 300*time.Millisecond)
+	o := startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 300*time.Millisecond)
 	require.ErrorIs(t, o.err, ErrRefused)
 }
 
 func TestFrozenProcessAnswersAfterSIGCONT(t *testing.T) {
-	k, _, a, b := pairOf(t)
-	server := echo(b)
+	k, _, a, b := newMachinePair(t)
+	server := startEchoServer(b)
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
 	server.Signal(SIGSTOP)
-	late := ask(k, transport, "b:80", 0)
-	gone := ask(k, transport, "b:80", 2*time.Second)
-	run(t, k, 10*time.Second)
+	late := startRequest(k, transport, "b:80", 0)
+	gone := startRequest(k, transport, "b:80", 2*time.Second)
+	runUntil(t, k, 10*time.Second)
 	require.ErrorIs(t, gone.err, sim.ErrTimeout)
 	server.Signal(SIGCONT)
-	run(t, k, 11*time.Second)
+	runUntil(t, k, 11*time.Second)
 	require.NoError(t, late.err)
 	require.Equal(t, sim.Time(10*time.Second+time.Millisecond), late.at)
 }
 
-func TestDrainingServerFinishesWhatItHasAndTakesNothingNew(t *testing.T) {
-	k, _, a, b := pairOf(t)
+func TestDrainingServerFinishesRequestsAndRefusesNewOnes(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
 	var server *Server
 	var open *Call
 	b.Start("slow", func(p *Process) { server, _ = p.Serve(80, func(c *Call) { open = c }) })
 	client := a.Start("client", func(*Process) {})
-	run(t, k, 10*time.Millisecond)
+	runUntil(t, k, 10*time.Millisecond)
 	transport := NewTransport(client, TransportConfig{})
-	first := ask(k, transport, "b:80", 0)
-	run(t, k, 100*time.Millisecond)
+	first := startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 100*time.Millisecond)
 	server.Drain()
-	run(t, k, 200*time.Millisecond)
-	second := ask(k, transport, "b:80", 0)
-	run(t, k, 300*time.Millisecond)
+	runUntil(t, k, 200*time.Millisecond)
+	second := startRequest(k, transport, "b:80", 0)
+	runUntil(t, k, 300*time.Millisecond)
 	require.ErrorIs(t, second.err, ErrRefused)
 	open.Reply("done")
-	run(t, k, 400*time.Millisecond)
+	runUntil(t, k, 400*time.Millisecond)
 	require.Equal(t, "done", first.resp)
 }

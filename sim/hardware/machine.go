@@ -29,26 +29,26 @@ import (
 
 // Datacenter holds all machines and the network between them.
 type Datacenter struct {
-	kernel   *sim.Kernel
-	machines []*Machine
-	byName   map[string]*Machine // reachable machines, by name and by IP address
-	hidden   map[string]*Machine // machines that cannot be addressed, by name
-	net      network
-	subnets  map[netip.Prefix]*Machine
-	changes  uint64     // counts changes to power state and processes
-	switched uint64     // counts power and pause transitions; see StateTransitions
-	changed  []*Process // processes that have reported a change to their published view
-	spare    []*Process
-	onChange func()
-	resting  []resting
-	stirred  sim.Time // time of the most recent call to Wake
+	kernel           *sim.Kernel
+	machines         []*Machine
+	byName           map[string]*Machine // reachable machines, by name and by IP address
+	hidden           map[string]*Machine // machines that cannot be addressed, by name
+	net              network
+	subnets          map[netip.Prefix]*Machine
+	changes          uint64     // counts changes to power state and processes
+	stateTransitions uint64     // counts power and pause transitions; see StateTransitions
+	changed          []*Process // processes that have reported a change to their published view
+	changedBuffer    []*Process
+	onChange         func()
+	quiesced         []quiescedChecker
+	lastWake         sim.Time // time of the most recent call to Wake
 
 	subnetBits []int // the distinct prefix lengths in subnets
 	filter     func(Flow) (passes bool, by sim.EventID)
 
-	floating  map[string]*floating // floating IPs, by name and by IP address
-	addresses []*floating
-	groups    map[string][]member // multicast group members, by group
+	floating  map[string]*floatingIP // floating IPs, by name and by IP address
+	addresses []*floatingIP
+	groups    map[string][]multicastMember // multicast group members, by group
 	names     map[string]*dnsName
 	steered   map[string]Steering // cloud load balancers, by IP address
 
@@ -96,13 +96,13 @@ func (d *Datacenter) OnChange(fn func()) { d.onChange = fn }
 func (d *Datacenter) Changes() uint64 { return d.changes }
 
 // StateTransitions returns how many times a machine was powered on or off, or a process was paused or resumed.
-func (d *Datacenter) Switched() uint64 { return d.switched }
+func (d *Datacenter) StateTransitions() uint64 { return d.stateTransitions }
 
 // Changed returns the processes that have called Process.Changed since the previous call. It supports only one
 // observer. The returned slice is reused by later calls.
 func (d *Datacenter) Changed() []*Process {
 	changed := d.changed
-	d.changed, d.spare = d.spare[:0], changed
+	d.changed, d.changedBuffer = d.changedBuffer[:0], changed
 	for _, p := range changed {
 		p.changed = false
 	}
@@ -145,43 +145,43 @@ func (d *Datacenter) Machines() []*Machine { return d.machines }
 type Machine struct {
 	Name, Zone string
 
-	spec         MachineSpec
-	dc           *Datacenter
-	index        int
-	ip           string
-	up           bool
-	booted       bool
-	stopping     bool
-	frozen       bool
-	isolated     bool
-	boots        int
-	scope        *sim.Scope
-	disk         *Disk
-	clock        *Clock
-	onBoot       []func()
-	onShutdown   func(done func())
-	processes    []*Process
-	hidden       []*Process          // processes that are not listed by Processes; see StartHidden
-	outputs      map[string][]Output // log lines, by process name
-	lastWords    map[string][]Output
-	listeners    map[int]*Listener
-	sockets      []*Sockets // the sockets of the machine's containers
-	behind       Subnet
-	translate    func(host string, port int) (to string, verdict Verdict)
-	translateUDP func(host string, port int, flow string) (to string, verdict Verdict)
-	arriving     func(port int) (to string, verdict Verdict)
-	unresolved   map[string]sim.Time // when the ARP lookup times out, for each unassigned address in the machine's subnet
-	pids         int
-	bootTime     sim.Time
-	unheard      []*Conn       // remote connections waiting for this machine to acknowledge data
-	frozenAt     sim.Time      // when the machine was most recently frozen
-	stood        time.Duration // total time spent in completed freezes during this boot
+	spec                MachineSpec
+	dc                  *Datacenter
+	index               int
+	ip                  string
+	up                  bool
+	booted              bool
+	stopping            bool
+	frozen              bool
+	isolated            bool
+	boots               int
+	scope               *sim.Scope
+	disk                *Disk
+	clock               *Clock
+	onBoot              []func()
+	onShutdown          func(done func())
+	processes           []*Process
+	hidden              []*Process            // processes that are not listed by Processes; see StartHidden
+	logs                map[string][]LogEntry // log lines, by process name
+	exitErrors          map[string][]LogEntry
+	listeners           map[int]*Listener
+	sockets             []*Sockets // the sockets of the machine's containers
+	subnet              Subnet
+	translate           func(host string, port int) (to string, verdict Verdict)
+	translateUDP        func(host string, port int, flow string) (to string, verdict Verdict)
+	translateInbound    func(port int) (to string, verdict Verdict)
+	arpDeadlines        map[string]sim.Time // when the ARP lookup times out, for each unassigned address in the machine's subnet
+	pids                int
+	bootTime            sim.Time
+	retransmittingConns []*Conn       // remote connections waiting for this machine to acknowledge data
+	frozenAt            sim.Time      // when the machine was most recently frozen
+	frozenTotal         time.Duration // total time spent in completed freezes during this boot
 
 	// The remaining fields record causes for the trace.
-	off, frost, cutOff loss
-	startedBy          sim.EventID
-	ends               map[string]*loss    // the most recent exit of each program, by name
-	closed             map[int]sim.EventID // the trace event that closed each port during this boot
+	powerOutage, freezeOutage, isolationOutage outage
+	startedBy                                  sim.EventID
+	exits                                      map[string]*outage  // the most recent exit of each program, by name
+	closedPorts                                map[int]sim.EventID // the trace event that closed each port during this boot
 }
 
 // Up reports whether the machine is powered on.
@@ -221,8 +221,8 @@ func (m *Machine) BootID() string {
 }
 
 // notifyChanged records a change that is visible to observers and wakes quiesced checkers.
-func (m *Machine) touch() {
-	m.dc.Stir()
+func (m *Machine) notifyChanged() {
+	m.dc.Wake()
 	m.dc.changes++
 	m.dc.onChange()
 }
@@ -240,14 +240,14 @@ func (m *Machine) PowerOn() {
 	}
 	m.up, m.booted, m.stopping, m.frozen = true, false, false, false
 	m.boots++
-	m.off.end(m.dc.kernel)
-	m.frost.end(m.dc.kernel)
-	m.answersAgain()
-	m.startedBy, m.closed = m.dc.kernel.Cause(), nil
-	m.dc.switched++
-	m.touch()
-	m.bootTime, m.stood = m.dc.kernel.Now(), 0
-	m.listeners, m.unresolved = map[int]*Listener{}, nil
+	m.powerOutage.end(m.dc.kernel)
+	m.freezeOutage.end(m.dc.kernel)
+	m.resumeAcknowledging()
+	m.startedBy, m.closedPorts = m.dc.kernel.Cause(), nil
+	m.dc.stateTransitions++
+	m.notifyChanged()
+	m.bootTime, m.frozenTotal = m.dc.kernel.Now(), 0
+	m.listeners, m.arpDeadlines = map[int]*Listener{}, nil
 	m.scope = m.dc.kernel.Root().Child(m.Name).Label(m.Name, "")
 	boot := m.dc.kernel.Rand("boot/"+m.Name).Between(m.spec.BootMin, m.spec.BootMax)
 	m.scope.After(boot, "Booted", func() {
@@ -263,18 +263,18 @@ func (m *Machine) PowerOff() {
 	if !m.up {
 		return
 	}
-	m.dc.net.disturb()
+	m.dc.net.beforeDisruption()
 	if m.up = false; m.frozen {
 		m.dc.net.frozen--
 	}
-	m.off.begin(m.dc.kernel)
-	m.dc.switched++
-	m.touch()
+	m.powerOutage.begin(m.dc.kernel)
+	m.dc.stateTransitions++
+	m.notifyChanged()
 	processes := append(m.processes, m.hidden...)
 	m.processes, m.hidden = nil, nil
 	m.scope.Kill("power lost")
 	for _, p := range processes {
-		p.ended(ExitStatus{Code: -1, Why: "power lost"})
+		p.cleanUp(ExitStatus{Code: -1, Reason: "power lost"})
 	}
 	for _, s := range m.sockets {
 		s.abandon()
@@ -283,7 +283,7 @@ func (m *Machine) PowerOff() {
 	m.listeners = nil
 	for _, a := range m.dc.addresses {
 		if a.heldBy(m) {
-			a.leave(m)
+			a.removeHolder(m)
 		}
 	}
 }
@@ -318,16 +318,16 @@ func (m *Machine) Stopping() bool { return m.stopping }
 // Freeze suspends the whole machine, like pausing a VM. Nothing runs on it and it does not respond on the network.
 func (m *Machine) Freeze() {
 	if m.up && !m.frozen {
-		m.dc.net.disturb()
+		m.dc.net.beforeDisruption()
 		m.frozen, m.frozenAt = true, m.dc.kernel.Now()
 		m.dc.net.frozen++
-		for _, s := range m.owners() {
-			for _, c := range s.ends {
-				c.deaf()
+		for _, s := range m.allSockets() {
+			for _, c := range s.conns {
+				c.stopAcknowledging()
 			}
 		}
-		m.frost.begin(m.dc.kernel)
-		m.touch()
+		m.freezeOutage.begin(m.dc.kernel)
+		m.notifyChanged()
 		m.scope.Freeze()
 	}
 }
@@ -335,13 +335,13 @@ func (m *Machine) Freeze() {
 // Thaw resumes a machine suspended by Freeze.
 func (m *Machine) Thaw() {
 	if m.up && m.frozen {
-		m.dc.net.disturb()
+		m.dc.net.beforeDisruption()
 		m.frozen = false
 		m.dc.net.frozen--
-		m.answersAgain()
-		m.stood += m.dc.kernel.Now().Sub(m.frozenAt)
-		m.frost.end(m.dc.kernel)
-		m.touch()
+		m.resumeAcknowledging()
+		m.frozenTotal += m.dc.kernel.Now().Sub(m.frozenAt)
+		m.freezeOutage.end(m.dc.kernel)
+		m.notifyChanged()
 		m.scope.Thaw()
 	}
 }
@@ -350,7 +350,7 @@ func (m *Machine) Thaw() {
 func (m *Machine) Frozen() bool { return m.up && m.frozen }
 
 // isResponsive reports whether the machine's network stack is running.
-func (m *Machine) answers() bool { return m.up && !m.frozen }
+func (m *Machine) isResponsive() bool { return m.up && !m.frozen }
 
 // Clock is a machine's wall clock.
 type Clock struct {
@@ -366,7 +366,7 @@ func (c *Clock) Now() time.Time { return c.kernel.Wall(c.kernel.Now()).Add(c.ske
 // Skew makes the clock jump by d.
 func (c *Clock) Skew(d time.Duration) {
 	if d != 0 {
-		c.dc.Stir() // etcd members compare their clocks
+		c.dc.Wake() // etcd members compare their clocks
 		c.skew, c.setBy = c.skew+d, c.kernel.Cause()
 	}
 }
@@ -375,7 +375,7 @@ func (c *Clock) Skew(d time.Duration) {
 func (c *Clock) SetBy() sim.EventID { return c.setBy }
 
 // Offset returns how far the clock is ahead of the true time; it is negative if the clock is behind.
-func (c *Clock) SkewNow() time.Duration { return c.skew }
+func (c *Clock) Offset() time.Duration { return c.skew }
 
 // SplitAddress splits "machine:port" and strips a scheme such as https://.
 func SplitAddress(addr string) (host string, port int, err error) {

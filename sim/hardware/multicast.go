@@ -3,7 +3,7 @@ package hardware
 import "slices"
 
 // multicastMember is a process that has joined a multicast group.
-type member struct {
+type multicastMember struct {
 	process *Process
 	receive func(from *Machine, datagram any)
 }
@@ -13,9 +13,9 @@ type member struct {
 func (p *Process) Join(group string, fn func(from *Machine, datagram any)) {
 	dc := p.machine.dc
 	if dc.groups == nil {
-		dc.groups = map[string][]member{}
+		dc.groups = map[string][]multicastMember{}
 	}
-	dc.groups[group] = append(dc.groups[group], member{p, fn})
+	dc.groups[group] = append(dc.groups[group], multicastMember{p, fn})
 }
 
 // Multicast sends a datagram to the group's members on other machines. Lost datagrams are not retransmitted. A frozen
@@ -23,13 +23,13 @@ func (p *Process) Join(group string, fn func(from *Machine, datagram any)) {
 func (p *Process) Multicast(group string, datagram any) {
 	from, net := p.machine, &p.machine.dc.net
 	groups := from.dc.groups
-	groups[group] = slices.DeleteFunc(groups[group], func(m member) bool { return !m.process.alive })
+	groups[group] = slices.DeleteFunc(groups[group], func(m multicastMember) bool { return !m.process.alive })
 	for _, m := range groups[group] {
 		to := m.process.machine
-		if to == from || net.cut(from, to) {
+		if to == from || net.isCut(from, to) {
 			continue
 		}
-		takes, loss := net.hindered(net.latency(from, to), from, to)
+		takes, loss := net.sampleLink(net.latency(from, to), from, to)
 		if loss > 0 && net.random.Chance(loss) {
 			continue
 		}

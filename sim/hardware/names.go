@@ -15,54 +15,54 @@ import (
 // per-machine caches, and clients that try only the first address.
 
 // DNSRecord holds the A records of a DNS name.
-type Record struct {
+type DNSRecord struct {
 	Addresses []string
 	TTL       time.Duration
 }
 
 // dnsName is a name's current DNSRecord together with the name server's cached response.
 type dnsName struct {
-	Record
+	DNSRecord
 	cached  []string
 	expires sim.Time
 }
 
 // SetRecord sets the addresses of a DNS name. Clients get the old addresses until the cached response expires.
-func (d *Datacenter) SetRecord(name string, r Record) {
+func (d *Datacenter) SetRecord(name string, r DNSRecord) {
 	if d.names == nil {
 		d.names = map[string]*dnsName{}
 	}
 	if d.names[name] == nil {
 		d.names[name] = &dnsName{}
 	}
-	d.names[name].Record = r
+	d.names[name].DNSRecord = r
 }
 
 // Record returns the record most recently set for a name with SetRecord, and whether there is one.
-func (d *Datacenter) Record(name string) (r Record, known bool) {
+func (d *Datacenter) Record(name string) (r DNSRecord, known bool) {
 	if n := d.names[name]; n != nil {
-		return n.Record, true
+		return n.DNSRecord, true
 	}
-	return Record{}, false
+	return DNSRecord{}, false
 }
 
 // Resolve returns the name server's response for a name: the addresses and their remaining TTL. The result is empty for
 // a name without a record.
-func (d *Datacenter) Resolve(name string) Record {
+func (d *Datacenter) Resolve(name string) DNSRecord {
 	n, now := d.names[name], d.kernel.Now()
 	if n == nil {
-		return Record{}
+		return DNSRecord{}
 	}
 	if now >= n.expires {
 		n.cached, n.expires = n.Addresses, now.Add(n.TTL)
 	}
 	list := slices.Clone(n.cached)
 	d.kernel.Rand("name server").Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	return Record{list, n.expires.Sub(now)}
+	return DNSRecord{list, n.expires.Sub(now)}
 }
 
 // resolveAll returns the ip:port addresses to try if the host in addr has a DNSRecord.
-func (m *Machine) resolved(addr string) []string {
+func (m *Machine) resolveAll(addr string) []string {
 	if m.dc.names == nil {
 		return nil
 	}
@@ -76,14 +76,14 @@ func (m *Machine) resolved(addr string) []string {
 
 // minPartialTimeout is the minimum time that Go allows for dialing each of several addresses (net/dial.go,
 // saneMinimum).
-const leastShare = 2 * time.Second
+const minPartialTimeout = 2 * time.Second
 
 // dialSerial tries the addresses in order, giving each a share of the remaining time. If all fail, it reports the first
 // error.
-func (d *dialing) serial(addresses []string, left time.Duration, routed func(*Machine), first error) {
+func (d *pendingDial) dialSerial(addresses []string, left time.Duration, routed func(*Machine), first error) {
 	share, began := left, d.process.Kernel().Now()
 	if left >= 0 {
-		share = min(max(left/time.Duration(len(addresses)), leastShare), left)
+		share = min(max(left/time.Duration(len(addresses)), minPartialTimeout), left)
 	}
 	d.attempt = d.process.dial(addresses[0], share, routed, func(c *Conn, err error) {
 		if left > 0 {
@@ -95,7 +95,7 @@ func (d *dialing) serial(addresses []string, left time.Duration, routed func(*Ma
 		case len(addresses) == 1 || left == 0:
 			d.finish(nil, cmp.Or(first, err))
 		default:
-			d.serial(addresses[1:], left, routed, cmp.Or(first, err))
+			d.dialSerial(addresses[1:], left, routed, cmp.Or(first, err))
 		}
 	})
 }
@@ -116,7 +116,7 @@ func (d *Datacenter) Steer(ip string, choose Steering) {
 // ResetSteered resets the connections to a steered ip and port that were routed to the given machine.
 func (d *Datacenter) ResetSteered(ip string, port int, to *Machine) {
 	for _, m := range d.machines {
-		for _, s := range m.owners() {
+		for _, s := range m.allSockets() {
 			s.resetTo(to, fmt.Sprintf("%s:%d", ip, port))
 		}
 	}

@@ -10,17 +10,17 @@ import (
 )
 
 // dnsFixture is a client and three servers that share the DNS name "api".
-type named struct {
+type dnsFixture struct {
 	k      *sim.Kernel
 	dc     *Datacenter
 	client *Process
 }
 
-func newNamed(t *testing.T) *named {
+func newDNSFixture(t *testing.T) *dnsFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	n := &named{k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond})}
-	record := Record{TTL: time.Minute}
+	n := &dnsFixture{k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond})}
+	record := DNSRecord{TTL: time.Minute}
 	for _, name := range []string{"a", "b", "c", "client"} {
 		m := n.dc.AddMachine(MachineSpec{Name: name})
 		m.PowerOn()
@@ -34,7 +34,7 @@ func newNamed(t *testing.T) *named {
 }
 
 // outcomes dials the name many times concurrently and returns the distinct outcomes, such as "10s ok" and "2s failed".
-func (n *named) outcomes(t *testing.T, within time.Duration) []string {
+func (n *dnsFixture) outcomes(t *testing.T, within time.Duration) []string {
 	var all []string
 	began, seen := n.k.Now(), map[string]bool{}
 	for range 60 {
@@ -53,8 +53,8 @@ func (n *named) outcomes(t *testing.T, within time.Duration) []string {
 	return all
 }
 
-func TestADialDividesItsTimeAmongTheAddressesOfAName(t *testing.T) {
-	n := newNamed(t)
+func TestDialSplitsTimeoutAcrossAddresses(t *testing.T) {
+	n := newDNSFixture(t)
 	n.dc.Machine("a").PowerOff()
 	require.Equal(t, []string{"0s ok", "10s ok"}, n.outcomes(t, 30*time.Second))
 	require.Equal(t, []string{"0s ok", "2s ok"}, n.outcomes(t, 3*time.Second), "each gets at least 2 s")
@@ -65,12 +65,12 @@ func TestADialDividesItsTimeAmongTheAddressesOfAName(t *testing.T) {
 	require.Equal(t, []string{"30s failed"}, n.outcomes(t, 30*time.Second))
 }
 
-func TestAChangedRecordCountsWhenTheCachedAnswerHasExpired(t *testing.T) {
-	n := newNamed(t)
+func TestDNSChangeTakesEffectAfterTTL(t *testing.T) {
+	n := newDNSFixture(t)
 	require.Len(t, n.dc.Resolve("api").Addresses, 3)
-	n.dc.SetRecord("api", Record{Addresses: []string{"10.0.0.12"}, TTL: time.Hour})
+	n.dc.SetRecord("api", DNSRecord{Addresses: []string{"10.0.0.12"}, TTL: time.Hour})
 	require.NoError(t, n.k.RunUntil(sim.Time(60*time.Second)))
 	require.Len(t, n.dc.Resolve("api").Addresses, 3)
 	require.NoError(t, n.k.RunUntil(sim.Time(61*time.Second)))
-	require.Equal(t, Record{Addresses: []string{"10.0.0.12"}, TTL: time.Hour}, n.dc.Resolve("api"))
+	require.Equal(t, DNSRecord{Addresses: []string{"10.0.0.12"}, TTL: time.Hour}, n.dc.Resolve("api"))
 }

@@ -8,24 +8,24 @@ import (
 
 // network models the links between machines: latency, packet loss and faults.
 type network struct {
-	dc        *Datacenter
-	config    NetworkConfig
-	random    *sim.Stream
-	near, far *tail               // latency tails within a zone and between zones
-	faults    map[pair]*linkFault // current link faults; empty while the network is healthy
-	wires     map[pair]wire       // outage history of every link that has ever had a fault
-	cuts      int                 // number of isolated machines plus cut links; if 0, nothing can be blocked
-	frozen    int                 // number of frozen machines; if 0, every powered machine responds
-	stalled   []*Conn             // connections blocked by a partition, in the order they stalled
-	free      *delivery
-	calls     sim.Spares[Call]
-	passing   passings
-	settled   sim.Time      // time of the most recent call to cancelDirectForwards
-	kept      []*clientConn // connections whose pings are elided
-	resting   []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
+	dc                           *Datacenter
+	config                       NetworkConfig
+	random                       *sim.Stream
+	intraZoneTail, interZoneTail *latencyTail            // latency tails within a zone and between zones
+	faults                       map[linkKey]*linkFault  // current link faults; empty while the network is healthy
+	linkHistories                map[linkKey]linkHistory // outage history of every link that has ever had a fault
+	cuts                         int                     // number of isolated machines plus cut links; if 0, nothing can be blocked
+	frozen                       int                     // number of frozen machines; if 0, every powered machine responds
+	stalled                      []*Conn                 // connections blocked by a partition, in the order they stalled
+	free                         *delivery
+	calls                        sim.FreeList[Call]
+	directForwards               directForwardQueue
+	lastForwardCancel            sim.Time      // time of the most recent call to cancelDirectForwards
+	elidedConns                  []*clientConn // connections whose pings are elided
+	quiescedConns                []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
 }
 
-type pair struct{ from, to int }
+type linkKey struct{ from, to int }
 
 // linkFault holds the faults of one direction of the link between two machines.
 type linkFault struct {
@@ -38,23 +38,23 @@ type linkFault struct {
 
 // loopbackLatency is the one-way latency between two processes on the same machine. It is an estimate, not a
 // measurement.
-const loopback = 20 * time.Microsecond
+const loopbackLatency = 20 * time.Microsecond
 
 func newNetwork(d *Datacenter, config NetworkConfig) network {
-	return network{dc: d, config: config, random: d.kernel.Rand("network"), faults: map[pair]*linkFault{},
-		wires: map[pair]wire{}, near: newTail(config.Latency, config.LatencyP99),
-		far: newTail(config.BetweenZones, config.BetweenZonesP99)}
+	return network{dc: d, config: config, random: d.kernel.Rand("network"), faults: map[linkKey]*linkFault{},
+		linkHistories: map[linkKey]linkHistory{}, intraZoneTail: newLatencyTail(config.Latency, config.LatencyP99),
+		interZoneTail: newLatencyTail(config.BetweenZones, config.BetweenZonesP99)}
 }
 
 func (n *network) fault(from, to *Machine) *linkFault {
 	if len(n.faults) == 0 {
 		return nil
 	}
-	return n.faults[pair{from.index, to.index}]
+	return n.faults[linkKey{from.index, to.index}]
 }
 
 // isCut reports whether all packets from one machine to the other are dropped.
-func (n *network) cut(from, to *Machine) bool {
+func (n *network) isCut(from, to *Machine) bool {
 	if n.cuts == 0 || from == to {
 		return false
 	}
@@ -74,31 +74,31 @@ func (n *network) rejects(from, to *Machine) bool {
 // latency returns the base one-way latency between two machines, without jitter or faults.
 func (n *network) latency(from, to *Machine) time.Duration {
 	if from == to {
-		return loopback
+		return loopbackLatency
 	}
-	if n.apart(from, to) {
+	if n.isCrossZone(from, to) {
 		return n.config.BetweenZones
 	}
 	return n.config.Latency
 }
 
 // isCrossZone reports whether the inter-zone latency applies between two machines.
-func (n *network) apart(from, to *Machine) bool {
+func (n *network) isCrossZone(from, to *Machine) bool {
 	return n.config.BetweenZones > 0 && from.Zone != to.Zone
 }
 
 // delay returns a random delivery time for one message, including retransmissions.
 func (n *network) delay(from, to *Machine) time.Duration {
 	if from == to {
-		return loopback
+		return loopbackLatency
 	}
-	return n.disturbed(n.latency(from, to), from, to)
+	return n.deliveryTime(n.latency(from, to), from, to)
 }
 
 // deliveryTime adds the effects of jitter, faults and retransmissions to the base latency d of one message.
-func (n *network) disturbed(d time.Duration, from, to *Machine) time.Duration {
-	d, loss := n.hindered(d, from, to)
-	for rto := retransmit; loss > 0 && rto < time.Minute && n.random.Chance(loss); rto *= 2 {
+func (n *network) deliveryTime(d time.Duration, from, to *Machine) time.Duration {
+	d, loss := n.sampleLink(d, from, to)
+	for rto := minRTO; loss > 0 && rto < time.Minute && n.random.Chance(loss); rto *= 2 {
 		d += rto
 	}
 	return d
@@ -106,13 +106,13 @@ func (n *network) disturbed(d time.Duration, from, to *Machine) time.Duration {
 
 // sampleLink adds the latency tail, jitter and faults to the base latency d. It also returns the link's packet loss
 // rate per million.
-func (n *network) hindered(d time.Duration, from, to *Machine) (takes time.Duration, loss int64) {
+func (n *network) sampleLink(d time.Duration, from, to *Machine) (latency time.Duration, loss int64) {
 	switch {
-	case n.near == nil && n.far == nil || from == to:
-	case n.apart(from, to):
-		d += n.far.draw(n.random)
+	case n.intraZoneTail == nil && n.interZoneTail == nil || from == to:
+	case n.isCrossZone(from, to):
+		d += n.interZoneTail.draw(n.random)
 	default:
-		d += n.near.draw(n.random)
+		d += n.intraZoneTail.draw(n.random)
 	}
 	if n.config.Jitter > 0 {
 		d += time.Duration(n.random.Int64N(int64(n.config.Jitter)))
@@ -130,12 +130,12 @@ func (n *network) hindered(d time.Duration, from, to *Machine) (takes time.Durat
 
 // Reaches reports whether packets from one machine currently arrive at another. It is for observers only.
 func (d *Datacenter) Reaches(from, to *Machine) bool {
-	return from.answers() && to.answers() && !d.net.cut(from, to)
+	return from.isResponsive() && to.isResponsive() && !d.net.isCut(from, to)
 }
 
 // ensureFault returns the fault record for one direction of a link, creating it if needed.
-func (n *network) faultOf(from, to *Machine) *linkFault {
-	key := pair{from.index, to.index}
+func (n *network) ensureFault(from, to *Machine) *linkFault {
+	key := linkKey{from.index, to.index}
 	f := n.faults[key]
 	if f == nil {
 		f = &linkFault{}
@@ -147,9 +147,9 @@ func (n *network) faultOf(from, to *Machine) *linkFault {
 // Isolate disconnects a machine from all other machines.
 func (d *Datacenter) Isolate(m *Machine) {
 	if !m.isolated {
-		d.net.disturb()
+		d.net.beforeDisruption()
 		m.isolated = true
-		m.cutOff.begin(d.kernel)
+		m.isolationOutage.begin(d.kernel)
 		d.net.cuts++
 	}
 }
@@ -163,13 +163,13 @@ func (d *Datacenter) Cut(from, to *Machine, reject bool) {
 	if from == to {
 		return
 	}
-	d.net.disturb()
-	f := d.net.faultOf(from, to)
+	d.net.beforeDisruption()
+	f := d.net.ensureFault(from, to)
 	f.cut++
 	d.net.cuts++
-	w := d.net.wires[pair{from.index, to.index}]
+	w := d.net.linkHistories[linkKey{from.index, to.index}]
 	w.cut.begin(d.kernel)
-	d.net.wires[pair{from.index, to.index}] = w
+	d.net.linkHistories[linkKey{from.index, to.index}] = w
 	if reject {
 		f.reject++
 		d.resetBetween(from, to)
@@ -178,33 +178,33 @@ func (d *Datacenter) Cut(from, to *Machine, reject bool) {
 
 // SlowLink adds a fixed latency and random jitter to one direction between two machines.
 func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) {
-	d.net.disturb()
-	f := d.net.faultOf(from, to)
+	d.net.beforeDisruption()
+	f := d.net.ensureFault(from, to)
 	f.slow, f.slowJitter = latency, jitter
-	d.net.slow(from, to, latency+jitter)
+	d.net.recordSlowdown(from, to, latency+jitter)
 }
 
 // recordSlowdown records the current trace cause as the reason for an extra delay in one direction of a link.
-func (n *network) slow(from, to *Machine, delay time.Duration) {
-	w := n.wires[pair{from.index, to.index}]
-	if w.slow.until != lasting || delay > w.delay {
-		w.slow, w.delay = loss{n.dc.kernel.Cause(), lasting}, delay
+func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
+	w := n.linkHistories[linkKey{from.index, to.index}]
+	if w.slow.until != ongoing || delay > w.delay {
+		w.slow, w.delay = outage{n.dc.kernel.Cause(), ongoing}, delay
 	}
-	n.wires[pair{from.index, to.index}] = w
+	n.linkHistories[linkKey{from.index, to.index}] = w
 }
 
 // DropLink drops the given number of messages per million in one direction between two machines. TCP retransmits them
 // later.
 func (d *Datacenter) DropLink(from, to *Machine, perMillion int64) {
-	d.net.disturb()
-	d.net.faultOf(from, to).lossPerMillion = perMillion
-	d.net.slow(from, to, retransmit*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
+	d.net.beforeDisruption()
+	d.net.ensureFault(from, to).lossPerMillion = perMillion
+	d.net.recordSlowdown(from, to, minRTO*time.Duration(perMillion)/time.Duration(max(1_000_000-perMillion, 1)))
 }
 
 // Heal removes the network faults that involve any of the given machines, or all faults if none is given. Blocked
 // messages are then delivered.
 func (d *Datacenter) Heal(machines ...*Machine) {
-	d.net.disturb()
+	d.net.beforeDisruption()
 	touched := make([]bool, len(d.machines))
 	for _, m := range machines {
 		touched[m.index] = true
@@ -212,7 +212,7 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 	for _, m := range d.machines {
 		if m.isolated && (len(machines) == 0 || touched[m.index]) {
 			m.isolated = false
-			m.cutOff.end(d.kernel)
+			m.isolationOutage.end(d.kernel)
 			d.net.cuts--
 		}
 	}
@@ -220,10 +220,10 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 		if len(machines) == 0 || touched[key.from] || touched[key.to] {
 			d.net.cuts -= f.cut
 			delete(d.net.faults, key)
-			w := d.net.wires[key]
+			w := d.net.linkHistories[key]
 			w.cut.end(d.kernel)
 			w.slow.end(d.kernel)
-			d.net.wires[key] = w
+			d.net.linkHistories[key] = w
 		}
 	}
 	d.net.flush()
@@ -231,14 +231,14 @@ func (d *Datacenter) Heal(machines ...*Machine) {
 
 // resetBetween resets every connection between two machines, as a rejecting firewall would on the next packet.
 func (d *Datacenter) resetBetween(a, b *Machine) {
-	for _, s := range a.owners() {
+	for _, s := range a.allSockets() {
 		s.resetTo(b, "")
 	}
 }
 
 // Impaired reports whether the machine has a network, disk or clock fault.
 func (m *Machine) Impaired() bool {
-	if m.isolated || m.disk.full || m.disk.slow > 0 || m.clock.skew != 0 {
+	if m.isolated || m.disk.full || m.disk.slowFsync > 0 || m.clock.skew != 0 {
 		return true
 	}
 	for link := range m.dc.net.faults { // any order: the loop only checks whether any link matches

@@ -10,7 +10,7 @@ import (
 )
 
 // connFixture is a connection over which machine b sends numbered messages to machine a.
-type line struct {
+type connFixture struct {
 	*testing.T
 	k    *sim.Kernel
 	dc   *Datacenter
@@ -20,9 +20,9 @@ type line struct {
 	sent int
 }
 
-func newLine(t *testing.T) *line {
-	k, d, a, b := pairOf(t)
-	l := &line{T: t, k: k, dc: d, a: a, b: b}
+func newConnFixture(t *testing.T) *connFixture {
+	k, d, a, b := newMachinePair(t)
+	l := &connFixture{T: t, k: k, dc: d, a: a, b: b}
 	b.Start("source", func(p *Process) {
 		_, err := p.Listen(80, func(c *Conn) { l.out = c })
 		require.NoError(t, err)
@@ -33,25 +33,25 @@ func newLine(t *testing.T) *line {
 			c.OnMessage(func(m any) { l.got = append(l.got, m) })
 		})
 	})
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	return l
 }
 
 // send sends n messages, one per period, waits for delivery and returns the total number received so far.
-func (l *line) send(n int, period time.Duration) int {
+func (l *connFixture) send(n int, period time.Duration) int {
 	for range n {
 		l.sent++
 		l.out.Send(l.sent)
-		run(l.T, l.k, l.k.Now().Add(period).Duration())
+		runUntil(l.T, l.k, l.k.Now().Add(period).Duration())
 	}
-	run(l.T, l.k, l.k.Now().Add(time.Second).Duration())
+	runUntil(l.T, l.k, l.k.Now().Add(time.Second).Duration())
 	for i, m := range l.got {
 		require.Equal(l, i+1, m, "in order, and once")
 	}
 	return len(l.got)
 }
 
-func TestAConnectionWhoseAcknowledgementsAreLostStops(t *testing.T) {
+func TestConnectionStallsWhenACKsAreLost(t *testing.T) {
 	for name, c := range map[string]struct { // any order: the test cases are independent
 		period  time.Duration
 		arrives int
@@ -60,7 +60,7 @@ func TestAConnectionWhoseAcknowledgementsAreLostStops(t *testing.T) {
 		"after the first window":      {0, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLine(t)
+			l := newConnFixture(t)
 			l.dc.Cut(l.a, l.b, false)
 			require.False(t, l.out.Unacknowledged())
 			require.Equal(t, c.arrives, l.send(25, c.period))
@@ -74,24 +74,24 @@ func TestAConnectionWhoseAcknowledgementsAreLostStops(t *testing.T) {
 	}
 }
 
-func TestWhatACutHeldIsLostWithThePower(t *testing.T) {
-	l := newLine(t)
+func TestBlockedMessagesAreLostOnPowerOff(t *testing.T) {
+	l := newConnFixture(t)
 	l.dc.Isolate(l.b)
 	l.send(1, 0)
 	l.b.PowerOff()
 	l.dc.Heal()
-	run(t, l.k, time.Minute)
+	runUntil(t, l.k, time.Minute)
 	require.Empty(t, l.got)
 }
 
-func TestNobodyConnectsAcrossACutOfOneDirection(t *testing.T) {
-	k, d, a, b := pairOf(t)
-	echo(a)
-	echo(b)
+func TestOneWayCutBlocksDialsInBothDirections(t *testing.T) {
+	k, d, a, b := newMachinePair(t)
+	startEchoServer(a)
+	startEchoServer(b)
 	d.Cut(a, b, false)
-	there := ask(k, NewTransport(a.Start("client", func(*Process) {}), TransportConfig{}), "b:80", 0)
-	back := ask(k, NewTransport(b.Start("client", func(*Process) {}), TransportConfig{}), "a:80", 0)
-	run(t, k, time.Minute)
+	there := startRequest(k, NewTransport(a.Start("client", func(*Process) {}), TransportConfig{}), "b:80", 0)
+	back := startRequest(k, NewTransport(b.Start("client", func(*Process) {}), TransportConfig{}), "a:80", 0)
+	runUntil(t, k, time.Minute)
 	require.ErrorIs(t, there.err, ErrDialTimeout)
 	require.ErrorIs(t, back.err, ErrDialTimeout)
 }

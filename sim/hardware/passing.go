@@ -6,24 +6,24 @@ import "ksim/sim"
 // known at send time, so only the final delivery is scheduled. Anything that could stop or delay the frame at the proxy
 // first calls cancelDirectForwards, which reschedules the frames that have not reached the proxy yet. The timing is
 // identical either way.
-type passing struct {
-	delivery *delivery
-	timer    sim.Timer
-	cause    sim.EventID
-	proxy    *Conn    // the proxy's end of the first hop
-	at       sim.Time // when the frame reaches the proxy
-	before   sim.Time // the destination's lastArrival before this frame was sent
+type directForward struct {
+	delivery     *delivery
+	timer        sim.Timer
+	cause        sim.EventID
+	proxy        *Conn    // the proxy's end of the first hop
+	proxyArrival sim.Time // when the frame reaches the proxy
+	prevArrival  sim.Time // the destination's lastArrival before this frame was sent
 }
 
 // directForwardQueue holds the direct forwards in flight, in send order. Entries before index first have already passed
 // their proxy.
-type passings struct {
-	list  []passing
+type directForwardQueue struct {
+	list  []directForward
 	first int
 }
 
-func (q *passings) push(p passing, now sim.Time) {
-	for q.first < len(q.list) && q.list[q.first].at <= now {
+func (q *directForwardQueue) push(p directForward, now sim.Time) {
+	for q.first < len(q.list) && q.list[q.first].proxyArrival <= now {
 		q.first++
 	}
 	if 2*q.first >= len(q.list) {
@@ -35,46 +35,46 @@ func (q *passings) push(p passing, now sim.Time) {
 
 // canForwardDirectly reports whether the next frame arriving at c can skip its stop at the proxy. It must not overtake
 // an earlier frame that does stop there.
-func (n *network) passes(c *Conn) bool {
-	next, now := c.next, n.dc.kernel.Now()
-	return next != nil && c.staged < now && n.settled < now && !next.closed && !next.peer.closed && c.scope.Alive() &&
-		!c.scope.Frozen() && (n.frozen == 0 || next.peer.machine.answers()) && n.clear(next.machine, next.peer.machine)
+func (n *network) canForwardDirectly(c *Conn) bool {
+	next, now := c.forwardTo, n.dc.kernel.Now()
+	return next != nil && c.lastLocalArrival < now && n.lastForwardCancel < now && !next.closed && !next.peer.closed && c.scope.Alive() &&
+		!c.scope.Frozen() && (n.frozen == 0 || next.peer.machine.isResponsive()) && n.isHealthy(next.machine, next.peer.machine)
 }
 
 // isHealthy reports whether the link between two machines is free of faults in both directions.
-func (n *network) clear(from, to *Machine) bool {
+func (n *network) isHealthy(from, to *Machine) bool {
 	return n.cuts == 0 && len(n.faults) == 0 ||
-		!n.cut(from, to) && n.fault(from, to) == nil && n.fault(to, from) == nil
+		!n.isCut(from, to) && n.fault(from, to) == nil && n.fault(to, from) == nil
 }
 
 // forwardDirectly schedules a frame's delivery at the far side of a proxy, as if it reached the proxy at
 // proxy.lastArrival.
-func (n *network) pass(proxy *Conn, d *delivery) {
-	from := proxy.next
-	to, at := from.peer, proxy.arrival
-	takes := from.latency
+func (n *network) forwardDirectly(proxy *Conn, d *delivery) {
+	from := proxy.forwardTo
+	to, at := from.peer, proxy.lastArrival
+	delay := from.latency
 	if !from.local {
-		takes = n.disturbed(takes, from.machine, to.machine)
+		delay = n.deliveryTime(delay, from.machine, to.machine)
 	}
-	p := passing{delivery: d, cause: n.dc.kernel.Cause(), proxy: proxy, at: at, before: to.arrival}
-	proxy.received = at
-	to.arrival = max(to.arrival, at.Add(takes))
+	p := directForward{delivery: d, cause: n.dc.kernel.Cause(), proxy: proxy, proxyArrival: at, prevArrival: to.lastArrival}
+	proxy.lastReceived = at
+	to.lastArrival = max(to.lastArrival, at.Add(delay))
 	d.to = to
-	p.timer = to.scope.AtRun(to.arrival, "packet", d)
-	n.passing.push(p, n.dc.kernel.Now())
+	p.timer = to.scope.AtRun(to.lastArrival, "packet", d)
+	n.directForwards.push(p, n.dc.kernel.Now())
 }
 
 // cancelDirectForwards reschedules every frame that has not reached its proxy yet, so that it stops there.
-func (n *network) settle() {
+func (n *network) cancelDirectForwards() {
 	k := n.dc.kernel
 	now, cause := k.Now(), k.Cause()
-	n.settled = now
-	list := n.passing.list[n.passing.first:]
+	n.lastForwardCancel = now
+	list := n.directForwards.list[n.directForwards.first:]
 	for i := len(list) - 1; i >= 0; i-- { // iterate backward to undo each change to the destination's lastArrival
-		if p := &list[i]; p.at <= now || !p.timer.Stop() {
+		if p := &list[i]; p.proxyArrival <= now || !p.timer.Stop() {
 			p.proxy = nil
 		} else {
-			p.delivery.to.arrival = p.before
+			p.delivery.to.lastArrival = p.prevArrival
 		}
 	}
 	for i := range list {
@@ -82,11 +82,11 @@ func (n *network) settle() {
 		if p.proxy == nil {
 			continue
 		}
-		p.delivery.to, p.proxy.staged = p.proxy, max(p.proxy.staged, p.at)
+		p.delivery.to, p.proxy.lastLocalArrival = p.proxy, max(p.proxy.lastLocalArrival, p.proxyArrival)
 		k.Because(p.cause)
-		p.proxy.scope.AtRun(p.at, "packet", p.delivery)
+		p.proxy.scope.AtRun(p.proxyArrival, "packet", p.delivery)
 	}
 	k.Because(cause)
-	clear(n.passing.list)
-	n.passing = passings{list: n.passing.list[:0]}
+	clear(n.directForwards.list)
+	n.directForwards = directForwardQueue{list: n.directForwards.list[:0]}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // startProxy starts a proxy that joins each connection on port 80 to a new connection to "server:80", using forward.
-func relay(t *testing.T, m *Machine, forward func(from, to *Conn), note func(what string)) *Process {
+func startProxy(t *testing.T, m *Machine, forward func(from, to *Conn), note func(what string)) *Process {
 	return m.Start("relay", func(p *Process) {
 		_, err := p.Listen(80, func(client *Conn) {
 			var server *Conn
@@ -42,26 +42,26 @@ func relay(t *testing.T, m *Machine, forward func(from, to *Conn), note func(wha
 	})
 }
 
-type met struct {
-	what string
-	at   sim.Time
+type observation struct {
+	description string
+	at          sim.Time
 }
 
 // proxyFixture is a client, a proxy and a server, with a timed log of what each has observed.
-type rig struct {
-	k         *sim.Kernel
-	dc        *Datacenter
-	log       []met
-	processes [3]*Process
-	transport *Transport
-	stream    *Call
-	asked     int
+type proxyFixture struct {
+	k            *sim.Kernel
+	dc           *Datacenter
+	log          []observation
+	processes    [3]*Process
+	transport    *Transport
+	stream       *Call
+	requestCount int
 }
 
-func newRig(t *testing.T, forward func(from, to *Conn)) *rig {
+func newProxyFixture(t *testing.T, forward func(from, to *Conn)) *proxyFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	r := &rig{k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond})}
+	r := &proxyFixture{k: k, dc: New(k, NetworkConfig{Latency: time.Millisecond})}
 	for _, name := range [...]string{"client", "proxy", "server"} {
 		r.dc.AddMachine(MachineSpec{Name: name}).PowerOn()
 	}
@@ -71,15 +71,15 @@ func newRig(t *testing.T, forward func(from, to *Conn)) *rig {
 
 // record logs an observation and its trace cause. The cause is omitted for lost and closed connections, because finding
 // it requires following proxies, and forwardStepwise is not recognized as one.
-func (r *rig) note(what string) {
+func (r *proxyFixture) record(what string) {
 	if !strings.HasSuffix(what, ErrConnectionLost.Error()) && !strings.HasSuffix(what, ErrClosed.Error()) {
 		what += fmt.Sprintf(" because of %d", r.k.Cause())
 	}
-	r.log = append(r.log, met{what, r.k.Now()})
+	r.log = append(r.log, observation{what, r.k.Now()})
 }
 
 // start starts any machine or process that is not running.
-func (r *rig) start(t *testing.T, forward func(from, to *Conn)) {
+func (r *proxyFixture) start(t *testing.T, forward func(from, to *Conn)) {
 	for i, m := range r.dc.Machines() {
 		m.PowerOn()
 		if p := r.processes[i]; p != nil && p.Alive() {
@@ -90,11 +90,11 @@ func (r *rig) start(t *testing.T, forward func(from, to *Conn)) {
 			r.processes[i] = m.Start("client", func(*Process) {})
 			r.transport = NewTransport(r.processes[i], TransportConfig{})
 		case "proxy":
-			r.processes[i] = relay(t, m, forward, r.note)
+			r.processes[i] = startProxy(t, m, forward, r.record)
 		case "server":
 			r.processes[i] = m.Start("server", func(p *Process) {
 				_, err := p.Serve(80, func(c *Call) {
-					r.note(fmt.Sprint("server: ", c.Request))
+					r.record(fmt.Sprint("server: ", c.Request))
 					if c.Request == "stream" {
 						r.stream = c
 						return
@@ -108,18 +108,18 @@ func (r *rig) start(t *testing.T, forward func(from, to *Conn)) {
 }
 
 // applyAction performs the numbered action: sending a message, injecting a fault or repairing all faults.
-func (r *rig) act(t *testing.T, what int, forward func(from, to *Conn)) {
+func (r *proxyFixture) applyAction(t *testing.T, what int, forward func(from, to *Conn)) {
 	machines := r.dc.Machines()
 	m := machines[what%3]
 	p := r.processes[what%3]
 	switch what / 3 {
 	default:
-		r.asked++
-		id := fmt.Sprint("request ", r.asked)
-		r.transport.Start("proxy:80", id, 0, func(resp any, err error) { r.note(fmt.Sprint("client: ", id, resp, err)) })
+		r.requestCount++
+		id := fmt.Sprint("request ", r.requestCount)
+		r.transport.Start("proxy:80", id, 0, func(resp any, err error) { r.record(fmt.Sprint("client: ", id, resp, err)) })
 	case 1:
-		r.transport.Stream("proxy:80", "stream", func(msg any) { r.note(fmt.Sprint("client: ", msg)) },
-			func(err error) { r.note(fmt.Sprint("client: stream ", err)) })
+		r.transport.Stream("proxy:80", "stream", func(msg any) { r.record(fmt.Sprint("client: ", msg)) },
+			func(err error) { r.record(fmt.Sprint("client: stream ", err)) })
 	case 2:
 		if r.stream != nil {
 			r.stream.Send(fmt.Sprint("message at ", r.k.Now()))
@@ -150,14 +150,14 @@ func (r *rig) act(t *testing.T, what int, forward func(from, to *Conn)) {
 
 // forwardStepwise forwards frames without the proxy optimizations: every frame stops at the proxy, and pings are really
 // sent.
-func stepwise(from, to *Conn) { from.deliverTo((*forwarder)(to)) }
+func forwardStepwise(from, to *Conn) { from.deliverTo((*forwarder)(to)) }
 
-func TestWhatIsComputedEndsAsWhatIsSent(t *testing.T) {
+func TestOptimizedForwardingMatchesStepwiseForwarding(t *testing.T) {
 	for seed := range uint64(200) {
-		var logs [2][]met
+		var logs [2][]observation
 		var steps [2]uint64
-		for i, forward := range [...]func(from, to *Conn){stepwise, (*Conn).Forward} {
-			r, random := newRig(t, forward), rand.New(rand.NewPCG(seed, 1))
+		for i, forward := range [...]func(from, to *Conn){forwardStepwise, (*Conn).Forward} {
+			r, random := newProxyFixture(t, forward), rand.New(rand.NewPCG(seed, 1))
 			at := 10 * time.Millisecond
 			for n := range 150 {
 				switch random.IntN(12) {
@@ -172,22 +172,22 @@ func TestWhatIsComputedEndsAsWhatIsSent(t *testing.T) {
 				if calm {
 					what = []int{0, 0, 3, 6, 6, 6, 30}[what%7]
 				}
-				run(t, r.k, at)
+				runUntil(t, r.k, at)
 				r.k.Root().After(0, "act", func() {
 					r.k.Because(sim.EventID(1000 + n))
-					r.act(t, what, forward)
+					r.applyAction(t, what, forward)
 				})
-				run(t, r.k, at)
+				runUntil(t, r.k, at)
 			}
-			run(t, r.k, at+10*time.Minute)
+			runUntil(t, r.k, at+10*time.Minute)
 			logs[i], steps[i] = r.log, r.k.Steps()
-			slices.SortStableFunc(r.log, func(a, b met) int { return strings.Compare(a.what, b.what) })
+			slices.SortStableFunc(r.log, func(a, b observation) int { return strings.Compare(a.description, b.description) })
 		}
 		require.Len(t, logs[1], len(logs[0]), "seed %d", seed)
 		for i, one := range logs[0] { // the response to a ping that was in flight may arrive one round trip later
 			other := logs[1][i]
-			require.Equal(t, one.what, other.what, "seed %d", seed)
-			require.LessOrEqual(t, other.at.Sub(one.at).Abs(), 5*time.Millisecond, "seed %d: %s", seed, one.what)
+			require.Equal(t, one.description, other.description, "seed %d", seed)
+			require.LessOrEqual(t, other.at.Sub(one.at).Abs(), 5*time.Millisecond, "seed %d: %s", seed, one.description)
 		}
 		require.LessOrEqual(t, steps[1], steps[0])
 	}

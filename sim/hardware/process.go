@@ -19,27 +19,27 @@ type Process struct {
 	// Protocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
 	Protocol string
 
-	machine *Machine
-	scope   *sim.Scope
-	alive   bool
-	stopped bool // paused by SIGSTOP
-	since   sim.Time
-	started sim.Time
-	onTerm  func()
-	isInit  bool // the process is PID 1 of a container
-	routine bool // the process is a periodic check; see StartRoutine
-	waiters []exitWaiter
-	status  ExitStatus
-	sockets Sockets
-	view    any
-	root    string // root directory of the process's container; "" outside a container
-	mounts  []Mount
-	changed bool // the process is already in Datacenter.changed
+	machine   *Machine
+	scope     *sim.Scope
+	alive     bool
+	stopped   bool // paused by SIGSTOP
+	stoppedAt sim.Time
+	started   sim.Time
+	onTerm    func()
+	isInit    bool // the process is PID 1 of a container
+	routine   bool // the process is a periodic check; see StartRoutine
+	waiters   []exitWaiter
+	status    ExitStatus
+	sockets   Sockets
+	view      any
+	root      string // root directory of the process's container; "" outside a container
+	mounts    []Mount
+	changed   bool // the process is already in Datacenter.changed
 
 	// The remaining fields record causes for the trace.
-	pause, end, trouble loss
-	needs               []func(since sim.Time) sim.EventID
-	asked               bool
+	pauseOutage, exitOutage, lastFailure outage
+	dependencies                         []func(since sim.Time) sim.EventID
+	visiting                             bool
 }
 
 type exitWaiter struct {
@@ -50,8 +50,8 @@ type exitWaiter struct {
 // ExitStatus describes how a process ended. Code is the status that a shell would show, such as 137 for SIGKILL and 143
 // for SIGTERM, or -1 if the machine lost power.
 type ExitStatus struct {
-	Code int
-	Why  string
+	Code   int
+	Reason string
 }
 
 // Signal is a POSIX signal.
@@ -76,7 +76,7 @@ func (m *Machine) Start(name string, main func(*Process)) *Process {
 
 // StartHidden starts a process on behalf of an observer. It depends on the machine's power and network but is not
 // listed by Processes, so nothing on the machine can see or signal it.
-func (m *Machine) Visit(name string, main func(*Process)) *Process {
+func (m *Machine) StartHidden(name string, main func(*Process)) *Process {
 	return m.start(&Process{Name: name}, &m.hidden, main)
 }
 
@@ -98,15 +98,15 @@ func (m *Machine) start(p *Process, list *[]*Process, main func(*Process)) *Proc
 	p.sockets.scope = p.scope
 	p.sockets.process = p
 	if !m.up {
-		p.status = ExitStatus{Code: -1, Why: "machine is off"}
+		p.status = ExitStatus{Code: -1, Reason: "machine is off"}
 		return p
 	}
 	*list = append(*list, p)
-	if ended := m.ends[name]; ended != nil {
+	if ended := m.exits[name]; ended != nil {
 		ended.end(m.dc.kernel)
 	}
 	if !p.routine {
-		m.touch()
+		m.notifyChanged()
 	}
 	p.scope.After(execTime, "main", func() { main(p) })
 	return p
@@ -134,7 +134,9 @@ func (p *Process) Alive() bool { return p.alive }
 func (p *Process) Stopped() bool { return p.stopped }
 
 // StoppedSince returns the time and trace cause of the process's most recent SIGSTOP, or zeros if there was none.
-func (p *Process) StoppedSince() (at sim.Time, cause sim.EventID) { return p.since, p.pause.by }
+func (p *Process) StoppedSince() (at sim.Time, cause sim.EventID) {
+	return p.stoppedAt, p.pauseOutage.cause
+}
 
 // Go starts a simulated thread in the process.
 func (p *Process) Go(name string, body func(*sim.Proc)) *sim.Proc { return p.scope.Go(name, body) }
@@ -171,30 +173,30 @@ func (p *Process) Exit(code int, why string) {
 		}
 	}
 	if !p.routine {
-		p.machine.touch()
+		p.machine.notifyChanged()
 	}
 	if p.stopped {
-		p.machine.dc.switched++
+		p.machine.dc.stateTransitions++
 	}
-	p.end.begin(p.Kernel())
-	if p.machine.ends == nil {
-		p.machine.ends = map[string]*loss{}
+	p.exitOutage.begin(p.Kernel())
+	if p.machine.exits == nil {
+		p.machine.exits = map[string]*outage{}
 	}
-	p.machine.ends[p.Name] = &loss{p.end.by, lasting}
-	if byItself := code > 0 && code < 128 || code == 255; byItself {
-		p.keep(&p.machine.lastWords, words(why))
+	p.machine.exits[p.Name] = &outage{p.exitOutage.cause, ongoing}
+	if failed := code > 0 && code < 128 || code == 255; failed {
+		p.appendLogEntry(&p.machine.exitErrors, literalLine(why))
 	}
 	p.scope.Kill(why)
-	p.ended(ExitStatus{Code: code, Why: why})
+	p.cleanUp(ExitStatus{Code: code, Reason: why})
 }
 
 // cleanUp does the operating system's cleanup after a process has exited.
-func (p *Process) ended(status ExitStatus) {
+func (p *Process) cleanUp(status ExitStatus) {
 	p.alive, p.status = false, status
 	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.view = nil
 	p.onTerm = nil
-	p.needs = nil
+	p.dependencies = nil
 	p.sockets.abandon()
 	if p.machine.listeners != nil {
 		for _, l := range p.machine.listeners { // any order: each listener of the dead process is closed independently
@@ -245,7 +247,7 @@ func (p *Process) Signal(sig Signal) {
 		p.Exit(137, "killed")
 	case SIGTERM:
 		p.scope.After(0, "SIGTERM", func() {
-			p.Stir()
+			p.Wake()
 			switch {
 			case p.onTerm != nil:
 				p.onTerm()
@@ -256,18 +258,18 @@ func (p *Process) Signal(sig Signal) {
 			}
 		})
 	case SIGSTOP:
-		p.machine.dc.net.disturb()
-		p.machine.dc.switched++
-		p.stopped, p.since = true, p.Kernel().Now()
-		p.pause.begin(p.Kernel())
-		p.machine.touch()
+		p.machine.dc.net.beforeDisruption()
+		p.machine.dc.stateTransitions++
+		p.stopped, p.stoppedAt = true, p.Kernel().Now()
+		p.pauseOutage.begin(p.Kernel())
+		p.machine.notifyChanged()
 		p.scope.Freeze()
 	case SIGCONT:
-		p.machine.dc.net.disturb()
-		p.machine.dc.switched++
+		p.machine.dc.net.beforeDisruption()
+		p.machine.dc.stateTransitions++
 		p.stopped = false
-		p.pause.end(p.Kernel())
-		p.machine.touch()
+		p.pauseOutage.end(p.Kernel())
+		p.machine.notifyChanged()
 		p.scope.Thaw()
 	}
 }
@@ -315,7 +317,7 @@ func HostPath(root string, mounts []Mount, path string) string {
 
 // LogEntry is one line of a program's log. Line is formatted only when it is read; an empty result means that there is
 // no line.
-type Output struct {
+type LogEntry struct {
 	T    sim.Time
 	At   time.Time // wall-clock time according to the machine's clock
 	PID  int
@@ -324,32 +326,32 @@ type Output struct {
 
 // maxLogEntries limits the log lines kept per program. When it is reached, the older half is dropped. The value is
 // arbitrary.
-const maxOutput = 4000
+const maxLogEntries = 4000
 
 // Log appends a line to the process's log. The machine keeps the log after the process exits, as containerd does in a
 // file and systemd in its journal.
-func (p *Process) Log(line fmt.Stringer) { p.keep(&p.machine.outputs, line) }
+func (p *Process) Log(line fmt.Stringer) { p.appendLogEntry(&p.machine.logs, line) }
 
-func (p *Process) keep(by *map[string][]Output, line fmt.Stringer) {
-	if *by == nil {
-		*by = map[string][]Output{}
+func (p *Process) appendLogEntry(logs *map[string][]LogEntry, line fmt.Stringer) {
+	if *logs == nil {
+		*logs = map[string][]LogEntry{}
 	}
-	lines := (*by)[p.Name]
-	if len(lines) >= maxOutput {
-		lines = append(lines[:0:0], lines[maxOutput/2:]...)
+	lines := (*logs)[p.Name]
+	if len(lines) >= maxLogEntries {
+		lines = append(lines[:0:0], lines[maxLogEntries/2:]...)
 	}
-	(*by)[p.Name] = append(lines, Output{p.Kernel().Now(), p.machine.Clock().Now(), p.PID, line})
+	(*logs)[p.Name] = append(lines, LogEntry{p.Kernel().Now(), p.machine.Clock().Now(), p.PID, line})
 }
 
 // literalLine is a log line that is already formatted.
-type words string
+type literalLine string
 
-func (w words) String() string { return string(w) }
+func (w literalLine) String() string { return string(w) }
 
 // Logs returns the lines logged on the machine by programs with the given name, oldest first. The caller must not
 // modify the slice.
-func (m *Machine) Outputs(name string) []Output { return m.outputs[name] }
+func (m *Machine) Logs(name string) []LogEntry { return m.logs[name] }
 
 // ExitErrors returns the error messages with which programs of the given name have exited, oldest first. The caller
 // must not modify the slice. Programs that use Log have also logged these messages.
-func (m *Machine) LastWords(name string) []Output { return m.lastWords[name] }
+func (m *Machine) ExitErrors(name string) []LogEntry { return m.exitErrors[name] }

@@ -19,52 +19,56 @@ type Checker interface {
 }
 
 // quiescedChecker is a checker that is waiting to be woken, with the trace cause of its last check.
-type resting struct {
+type quiescedChecker struct {
 	checker Checker
 	cause   sim.EventID
 }
 
 // settleTime is how long checkers stay active after the most recent Wake. A heuristic: by then any consequence, such as
 // an election, has either finished or caused another Wake.
-const settling = 10 * time.Second
+const settleTime = 10 * time.Second
 
 // maxSteadyLatency is the highest packet or fsync latency at which checkers may quiesce. A heuristic: above it, a check
 // could fail by chance.
-const steadyLatency = 50 * time.Millisecond
+const maxSteadyLatency = 50 * time.Millisecond
 
 // Quiesce reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
 // the next Wake.
-func (d *Datacenter) Rest(c Checker) bool {
-	if d.kernel.Now().Sub(d.stirred) < settling || d.net.cuts > 0 || len(d.net.faults) > 0 || d.net.unsteady() ||
-		slices.ContainsFunc(d.machines, (*Machine).strained) {
+func (d *Datacenter) Quiesce(c Checker) bool {
+	if d.kernel.Now().Sub(d.lastWake) < settleTime || d.net.cuts > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
+		slices.ContainsFunc(d.machines, (*Machine).hasDiskTrouble) {
 		return false
 	}
-	d.OnStir(c)
+	d.OnWake(c)
 	return true
 }
 
 // OnWake registers c.Resume to be called once, on the next Wake.
-func (d *Datacenter) OnStir(c Checker) { d.resting = append(d.resting, resting{c, d.kernel.Cause()}) }
+func (d *Datacenter) OnWake(c Checker) {
+	d.quiesced = append(d.quiesced, quiescedChecker{c, d.kernel.Cause()})
+}
 
 // hasHighLatency reports whether a packet can take longer than maxSteadyLatency even without a fault.
-func (n *network) unsteady() bool {
+func (n *network) hasHighLatency() bool {
 	c := &n.config
-	return c.LossPerMillion > 0 || max(c.Latency+n.near.longest(), c.BetweenZones+n.far.longest())+c.Jitter > steadyLatency
+	return c.LossPerMillion > 0 || max(c.Latency+n.intraZoneTail.longest(), c.BetweenZones+n.interZoneTail.longest())+c.Jitter > maxSteadyLatency
 }
 
 // hasDiskTrouble reports whether the machine's disk is full or slow enough to delay its programs.
-func (m *Machine) strained() bool { return m.disk.full || m.disk.LongestSync() > steadyLatency }
+func (m *Machine) hasDiskTrouble() bool {
+	return m.disk.full || m.disk.LongestSync() > maxSteadyLatency
+}
 
 // Wake resumes all quiesced checkers. It is called before any change that they would not otherwise be notified of, so
 // that they observe it.
-func (d *Datacenter) Stir() {
+func (d *Datacenter) Wake() {
 	k := d.kernel
-	d.stirred = k.Now()
-	if len(d.resting) == 0 {
+	d.lastWake = k.Now()
+	if len(d.quiesced) == 0 {
 		return
 	}
-	cause, list := k.Cause(), d.resting
-	d.resting = nil
+	cause, list := k.Cause(), d.quiesced
+	d.quiesced = nil
 	for _, r := range list {
 		k.Because(r.cause)
 		r.checker.Resume()
@@ -73,4 +77,4 @@ func (d *Datacenter) Stir() {
 }
 
 // Wake signals that the process's state has changed in a way that health checks may detect. See Datacenter.Wake.
-func (p *Process) Stir() { p.machine.dc.Stir() }
+func (p *Process) Wake() { p.machine.dc.Wake() }

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-type sleeper struct{ woken int }
+type fakeChecker struct{ woken int }
 
-func (s *sleeper) Resume() { s.woken++ }
+func (s *fakeChecker) Resume() { s.woken++ }
 
 // Anything that could change a check's result wakes the checker and keeps it active for settleTime.
-func TestCheckersRestUntilSomethingHappens(t *testing.T) {
+func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 	happenings := map[string]func(d *Datacenter, b *Machine, p *Process){
 		"power off":         func(_ *Datacenter, b *Machine, _ *Process) { b.PowerOff() },
 		"shutdown":          func(_ *Datacenter, b *Machine, _ *Process) { b.Shutdown(nil) },
@@ -28,39 +28,39 @@ func TestCheckersRestUntilSomethingHappens(t *testing.T) {
 		"a lossy link":      func(d *Datacenter, b *Machine, _ *Process) { d.DropLink(d.Machine("a"), b, 1000) },
 		"a slow disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetSlow(time.Second, 0) },
 		"a full disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().SetFull(true) },
-		"a lost disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().Lose() },
-		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.Stir() },
+		"a lost disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().Wipe() },
+		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.Wake() },
 	}
 	lasting := map[string]bool{"a lost network": true, "a partition": true, "a slow link": true, "a lossy link": true,
 		"a slow disk": true, "a full disk": true}
 	for name, happens := range happenings {
 		t.Run(name, func(t *testing.T) {
-			k, d, _, b := pairOf(t)
-			p := echo(b)
-			run(t, k, settling-1)
-			checker := &sleeper{}
-			require.False(t, d.Rest(checker), "the process has only just started")
-			run(t, k, settling+time.Second)
-			require.True(t, d.Rest(checker))
-			run(t, k, time.Hour)
+			k, d, _, b := newMachinePair(t)
+			p := startEchoServer(b)
+			runUntil(t, k, settleTime-1)
+			checker := &fakeChecker{}
+			require.False(t, d.Quiesce(checker), "the process has only just started")
+			runUntil(t, k, settleTime+time.Second)
+			require.True(t, d.Quiesce(checker))
+			runUntil(t, k, time.Hour)
 			require.Zero(t, checker.woken)
 			happens(d, b, p)
-			run(t, k, time.Hour+settling-1)
+			runUntil(t, k, time.Hour+settleTime-1)
 			require.Equal(t, 1, checker.woken)
-			require.False(t, d.Rest(checker))
-			run(t, k, time.Hour+2*settling)
-			require.Equal(t, !lasting[name], d.Rest(checker))
+			require.False(t, d.Quiesce(checker))
+			runUntil(t, k, time.Hour+2*settleTime)
+			require.Equal(t, !lasting[name], d.Quiesce(checker))
 		})
 	}
 }
 
 // Checkers do not quiesce if a check could fail without a fault.
-func TestCheckersOfAnUnsteadyDatacenterNeverRest(t *testing.T) {
+func TestCheckersNeverQuiesceOnSlowOrLossyNetwork(t *testing.T) {
 	for _, config := range []NetworkConfig{{LossPerMillion: 1}, {Latency: time.Second}, {BetweenZones: time.Second},
 		{Latency: time.Millisecond, Jitter: time.Second}} {
-		k, d, _, _ := pairOf(t)
+		k, d, _, _ := newMachinePair(t)
 		d.net.config = config
-		run(t, k, time.Hour)
-		require.False(t, d.Rest(&sleeper{}), "%+v", config)
+		runUntil(t, k, time.Hour)
+		require.False(t, d.Quiesce(&fakeChecker{}), "%+v", config)
 	}
 }

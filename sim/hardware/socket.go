@@ -14,7 +14,7 @@ import (
 type Sockets struct {
 	machine *Machine
 	scope   *sim.Scope
-	ends    []*Conn
+	conns   []*Conn
 	process *Process // the owning process; nil for a container
 }
 
@@ -34,20 +34,20 @@ func (s *Sockets) Close() {
 }
 
 func (s *Sockets) abandon() {
-	ends := s.ends
-	s.ends = nil
+	ends := s.conns
+	s.conns = nil
 	for _, c := range ends {
 		c.abandon()
 		if !c.powered() {
-			c.deaf()
+			c.stopAcknowledging()
 		}
-		c.early = nil
+		c.buffered = nil
 		c.detach()
 	}
 }
 
 // allSockets returns the socket sets of all processes and containers on the machine.
-func (m *Machine) owners() []*Sockets {
+func (m *Machine) allSockets() []*Sockets {
 	all := make([]*Sockets, 0, len(m.processes)+len(m.hidden)+len(m.sockets))
 	for _, list := range [...][]*Process{m.processes, m.hidden} {
 		for _, p := range list {
@@ -59,11 +59,11 @@ func (m *Machine) owners() []*Sockets {
 
 // resetTo resets the connections to machine m. If dialedAddr is not "", only connections dialed to that address are
 // reset.
-func (s *Sockets) resetTo(m *Machine, dialled string) {
-	for _, c := range append([]*Conn(nil), s.ends...) {
-		if c.peer.machine == m && (dialled == "" || c.remote == dialled) {
+func (s *Sockets) resetTo(m *Machine, dialedAddr string) {
+	for _, c := range append([]*Conn(nil), s.conns...) {
+		if c.peer.machine == m && (dialedAddr == "" || c.remote == dialedAddr) {
 			for _, end := range [...]*Conn{c, c.peer} {
-				end.scope.After(loopback, "rejected", func() { end.fail(ErrReset) })
+				end.scope.After(loopbackLatency, "rejected", func() { end.fail(ErrReset) })
 			}
 		}
 	}
@@ -80,10 +80,10 @@ type Socket struct {
 type Subnet func(address string, port int) (s Socket, known bool)
 
 // Route routes an address range to the machine, like a node's pod CIDR.
-func (m *Machine) Route(prefix netip.Prefix, behind Subnet) {
+func (m *Machine) Route(prefix netip.Prefix, subnet Subnet) {
 	prefix = prefix.Masked()
 	sim.Assert(m.dc.subnets[prefix] == nil, "%s lies behind two machines", prefix)
-	m.behind, m.dc.subnets[prefix] = behind, m
+	m.subnet, m.dc.subnets[prefix] = subnet, m
 	if !slices.Contains(m.dc.subnetBits, prefix.Bits()) {
 		m.dc.subnetBits = append(m.dc.subnetBits, prefix.Bits())
 	}
@@ -100,34 +100,34 @@ func (d *Datacenter) routeTo(ip netip.Addr) *Machine {
 }
 
 // socket returns the listener on a port of the machine, or of podIP if that is not "".
-func (m *Machine) socket(behind string, port int) (s Socket, known bool) {
-	if behind == "" {
+func (m *Machine) socket(podIP string, port int) (s Socket, known bool) {
+	if podIP == "" {
 		if l := m.listeners[port]; l != nil {
 			return Socket{&l.process.sockets, l.accept}, true
 		}
-		if m.behind == nil {
+		if m.subnet == nil {
 			return Socket{}, true
 		}
 	}
-	return m.behind(behind, port)
+	return m.subnet(podIP, port)
 }
 
 // arpTimeout is how long Linux sends ARP requests for an unresponsive neighbor: mcast_solicit 3, retrans_time 1 s
 // (arp(7)). This assumes that the neighbor is not cached; a stale entry for one that just disappeared would add to the
 // delay.
-const arpTime = 3 * time.Second
+const arpTimeout = 3 * time.Second
 
 // startARP starts an ARP lookup for an address, unless one is in progress, and returns when it times out.
-func (m *Machine) resolve(address string) sim.Time {
+func (m *Machine) startARP(address string) sim.Time {
 	now := m.dc.kernel.Now()
-	if until := m.unresolved[address]; until > now {
+	if until := m.arpDeadlines[address]; until > now {
 		return until
 	}
-	if m.unresolved == nil {
-		m.unresolved = map[string]sim.Time{}
+	if m.arpDeadlines == nil {
+		m.arpDeadlines = map[string]sim.Time{}
 	}
-	until := now.Add(arpTime)
-	m.unresolved[address] = until
+	until := now.Add(arpTimeout)
+	m.arpDeadlines[address] = until
 	return until
 }
 
@@ -149,7 +149,9 @@ func (m *Machine) Translate(fn func(host string, port int) (to string, verdict V
 
 // TranslateInbound sets the packet filter for connections to a port of the machine's own address. It runs before any
 // process sees the connection.
-func (m *Machine) TranslateArriving(fn func(port int) (to string, verdict Verdict)) { m.arriving = fn }
+func (m *Machine) TranslateInbound(fn func(port int) (to string, verdict Verdict)) {
+	m.translateInbound = fn
+}
 
 // hostsFile lists the names that a machine resolves before it queries DNS (hosts(5)).
 const hostsFile = "/etc/hosts"
@@ -182,7 +184,7 @@ func (m *Machine) Lookup(name string) string {
 // Echo sends an ICMP echo request to a name or address, and returns the IP address and the round-trip time. It returns
 // ErrNoSuchHost for an unknown name, ErrUnreachable for an unassigned address, and ErrConnectTimedOut if there is no
 // reply. Service IPs do not reply, because kube-proxy's rules cover only their ports.
-func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) {
+func (m *Machine) Echo(host string) (ip string, rtt time.Duration, err error) {
 	ip = m.Lookup(host)
 	if addresses := m.dc.Resolve(ip).Addresses; len(addresses) > 0 {
 		ip = addresses[0]
@@ -195,31 +197,31 @@ func (m *Machine) Echo(host string) (ip string, takes time.Duration, err error) 
 	case to != nil:
 		ip = to.ip
 	case shared != nil:
-		to, ip = shared.next(m), shared.ip
+		to, ip = shared.nextHop(m), shared.ip
 		if to == nil {
-			return ip, arpTime, ErrUnreachable
+			return ip, arpTimeout, ErrUnreachable
 		}
 	case invalid != nil:
-		return "", 0, ErrNoRoute
+		return "", 0, ErrNoSuchHost
 	default:
 		to = m.dc.routeTo(address)
 		if to == nil || !m.dc.Reaches(m, to) {
-			return ip, 0, ErrNoAnswer
+			return ip, 0, ErrConnectTimedOut
 		}
 		if _, known := to.socket(ip, 0); !known {
-			return ip, arpTime, ErrUnreachable
+			return ip, arpTimeout, ErrUnreachable
 		}
 	}
 	if !m.dc.Reaches(m, to) || !m.dc.Reaches(to, m) {
-		return ip, 0, ErrNoAnswer
+		return ip, 0, ErrConnectTimedOut
 	}
 	if to == m {
-		return ip, 2 * loopback, nil
+		return ip, 2 * loopbackLatency, nil
 	}
-	there, lostThere := net.hindered(net.latency(m, to), m, to)
-	back, lostBack := net.hindered(net.latency(to, m), to, m)
+	there, lostThere := net.sampleLink(net.latency(m, to), m, to)
+	back, lostBack := net.sampleLink(net.latency(to, m), to, m)
 	if net.random.Chance(lostThere) || net.random.Chance(lostBack) {
-		return ip, 0, ErrNoAnswer
+		return ip, 0, ErrConnectTimedOut
 	}
 	return ip, there + back, nil
 }
@@ -238,7 +240,7 @@ func (d *Datacenter) Filter(fn func(Flow) (passes bool, by sim.EventID)) { d.fil
 
 // FlowAllowed reports whether the filter allows a flow from the process and, if not, the trace event that explains why.
 // It fills in From, Source and Protocol.
-func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
+func (p *Process) FlowAllowed(f Flow) (passes bool, by sim.EventID) {
 	if p.machine.dc.filter == nil {
 		return true, 0
 	}
@@ -250,7 +252,7 @@ func (p *Process) Passes(f Flow) (passes bool, by sim.EventID) {
 
 // DialWouldBeRefused reports whether a dial from the machine to addr would currently be refused. It is for observers
 // and has no side effects. It handles machine addresses and floating IPs, and returns false for all others.
-func (m *Machine) Refuses(addr string) bool {
+func (m *Machine) DialWouldBeRefused(addr string) bool {
 	host, port, err := SplitAddress(addr)
 	if err != nil {
 		return false
@@ -263,7 +265,7 @@ func (m *Machine) Refuses(addr string) bool {
 		if to == nil {
 			return true
 		}
-		closed := to.answers() && to.listeners[port] == nil && !net.cut(m, to) && !net.cut(to, m)
+		closed := to.isResponsive() && to.listeners[port] == nil && !net.isCut(m, to) && !net.isCut(to, m)
 		return !closed && !net.rejects(m, to) && !net.rejects(to, m)
 	})
 }

@@ -11,22 +11,22 @@ import (
 // samples are 0. The rest follow the upper half of a log-normal distribution fitted to the median and p99, capped at
 // ten times the p99. A heuristic: links and disks are rarely much faster than usual, but sometimes much slower. A nil
 // latencyTail adds nothing.
-type tail [len(tailShares)]time.Duration
+type latencyTail [len(tailCDF)]time.Duration
 
 // tailCDF is the cumulative probability, per million, at each point of a latencyTail. It samples the normal
 // distribution in steps of a quarter of the distance from the median to the p99. Values between two points are
 // uniformly distributed.
-var tailShares = [...]int64{500_000, 719_578, 877_620, 959_487, 990_000, 998_181, 999_758, 999_977, 1_000_000}
+var tailCDF = [...]int64{500_000, 719_578, 877_620, 959_487, 990_000, 998_181, 999_758, 999_977, 1_000_000}
 
 // newLatencyTail returns the tail for the given median and p99, or nil unless p99 exceeds the median.
-func newTail(median, p99 time.Duration) *tail {
+func newLatencyTail(median, p99 time.Duration) *latencyTail {
 	if median <= 0 || p99 <= median {
 		return nil
 	}
 	product := func(a, b time.Duration) *big.Int { return new(big.Int).Mul(big.NewInt(int64(a)), big.NewInt(int64(b))) }
 	between := func(a, b time.Duration) time.Duration { return time.Duration(new(big.Int).Sqrt(product(a, b)).Int64()) }
 	half := between(median, p99)
-	t := &tail{median, between(median, half), half, between(half, p99), p99}
+	t := &latencyTail{median, between(median, half), half, between(half, p99), p99}
 	for i := 1; i <= 4; i++ { // each step above the p99 has the same ratio as the corresponding step below it
 		point := new(big.Int).Quo(product(min(t[i], 10*median), p99), big.NewInt(int64(median)))
 		t[4+i] = time.Duration(point.Int64())
@@ -38,23 +38,23 @@ func newTail(median, p99 time.Duration) *tail {
 }
 
 // draw returns a random extra latency, beyond the median, for one message or fsync.
-func (t *tail) draw(random *sim.Stream) time.Duration {
+func (t *latencyTail) draw(random *sim.Stream) time.Duration {
 	if t == nil {
 		return 0
 	}
 	n := random.Int64N(1_000_000)
-	if n < tailShares[0] {
+	if n < tailCDF[0] {
 		return 0
 	}
 	i := 1
-	for n >= tailShares[i] {
+	for n >= tailCDF[i] {
 		i++
 	}
 	return random.Between(t[i-1], t[i])
 }
 
 // longest returns the maximum value that draw can return.
-func (t *tail) longest() time.Duration {
+func (t *latencyTail) longest() time.Duration {
 	if t == nil {
 		return 0
 	}

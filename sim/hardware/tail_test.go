@@ -10,14 +10,14 @@ import (
 	"ksim/sim"
 )
 
-func TestATailHasItsMedianAndItsP99(t *testing.T) {
+func TestLatencyTailMatchesMedianAndP99(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct{ median, p90, p99, most time.Duration }{ // p90 = median x (p99/median)^0.551
 		{ms, 3145 * time.Microsecond, 8 * ms, 64 * ms},
 		{10 * ms, 21460 * time.Microsecond, 40 * ms, 160 * ms},
 		{100 * ms, 520 * ms, 2 * time.Second, 20 * time.Second},
 	} {
-		tail, random := newTail(c.median, c.p99), sim.New(1).Rand("test")
+		tail, random := newLatencyTail(c.median, c.p99), sim.New(1).Rand("test")
 		all := make([]time.Duration, 100_000)
 		for i := range all {
 			all[i] = c.median + tail.draw(random)
@@ -29,5 +29,5 @@ func TestATailHasItsMedianAndItsP99(t *testing.T) {
 		assert.InEpsilon(t, c.p99, all[99_000], 0.08)
 		assert.Equal(t, c.most, c.median+tail.longest())
 	}
-	assert.Nil(t, newTail(ms, ms))
+	assert.Nil(t, newLatencyTail(ms, ms))
 }

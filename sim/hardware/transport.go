@@ -18,9 +18,9 @@ type TransportConfig struct {
 	NoPings bool
 	// OnRouted, if set, is called for each dial with the destination machine after NAT, or nil if there is none. It is
 	// for observers, like inspecting the kernel's conntrack table.
-	Routed func(to *Machine)
+	OnRouted func(to *Machine)
 	// OnLost, if set, is called when a connection ends.
-	Lost func(error)
+	OnLost func(error)
 }
 
 // Transport is an HTTP/2 client. It keeps one connection per address, dials on demand, and closes a connection that has
@@ -50,53 +50,53 @@ func NewTransport(p *Process, config TransportConfig) *Transport {
 type clientHost struct {
 	transport *Transport
 	addr      string
-	current   *clientConn // the connection used for new requests; nil if there is none
-	waiting   []*Exchange // requests waiting for a connection
-	dialing   *dialing    // the most recent dial
+	current   *clientConn  // the connection used for new requests; nil if there is none
+	waiting   []*Exchange  // requests waiting for a connection
+	dialing   *pendingDial // the most recent dial
 	dials     uint32
 }
 
 type clientConn struct {
-	host   *clientHost
-	conn   *Conn
-	lastID uint32
-	calls  open[Exchange]
-	goAway bool
-	pinged bool
-	silent silence   // TCP keepalive state, used only with NoPings
-	health sim.Timer // timer for the next health check, unless pings are elided
-	kept   kept
+	host        *clientHost
+	conn        *Conn
+	lastID      uint32
+	calls       streamTable[Exchange]
+	goAway      bool
+	pinged      bool
+	keepAlive   keepAliveState // TCP keepalive state, used only with NoPings
+	healthTimer sim.Timer      // timer for the next health check, unless pings are elided
+	elision     pingElision
 
 	readIdle, pingTimeout time.Duration // copied from the TransportConfig
 }
 
 // ResponseHandler receives the results of a request. Message is called for each message of a stream, and Ended is
 // called once with the outcome described at Transport.Start.
-type Caller interface {
+type ResponseHandler interface {
 	Message(msg any)
 	Ended(resp any, err error)
 }
 
 // responseFunc adapts a function to ResponseHandler, for requests that do not stream.
-type answered func(any, error)
+type responseFunc func(any, error)
 
-func (fn answered) Message(any) {}
+func (fn responseFunc) Message(any) {}
 
-func (fn answered) Ended(resp any, err error) { fn(resp, err) }
+func (fn responseFunc) Ended(resp any, err error) { fn(resp, err) }
 
 // streamFuncs adapts a pair of functions to ResponseHandler.
-type streaming struct {
-	on    func(any)
-	ended func(error)
+type streamFuncs struct {
+	onMessage func(any)
+	onEnd     func(error)
 }
 
-func (s *streaming) Message(msg any) { s.on(msg) }
+func (s *streamFuncs) Message(msg any) { s.onMessage(msg) }
 
-func (s *streaming) Ended(_ any, err error) { s.ended(err) }
+func (s *streamFuncs) Ended(_ any, err error) { s.onEnd(err) }
 
 // Exchange is the client's side of a request or stream in flight. It implements sim.Runner to handle its own deadline.
 type Exchange struct {
-	caller  Caller // nil once the exchange has ended; no further callbacks are made
+	handler ResponseHandler // nil once the exchange has ended; no further callbacks are made
 	host    *clientHost
 	conn    *clientConn // nil while waiting for a connection
 	id      uint32      // stream ID on the connection, or the number of the dial being waited for
@@ -125,9 +125,9 @@ func (t *Transport) host(addr string) *clientHost {
 
 // Begin sends a request with no deadline. The handler is called in the process's scope, and never after Cancel. x
 // provides the storage for the request; it must be a new or finished Exchange.
-func (t *Transport) Begin(x *Exchange, addr string, req any, caller Caller) {
+func (t *Transport) Begin(x *Exchange, addr string, req any, handler ResponseHandler) {
 	h := t.host(addr)
-	*x = Exchange{host: h, payload: req, caller: caller, began: t.process.Kernel().Now()}
+	*x = Exchange{host: h, payload: req, handler: handler, began: t.process.Kernel().Now()}
 	if h.current != nil {
 		h.current.send(x)
 		return
@@ -139,19 +139,19 @@ func (t *Transport) Begin(x *Exchange, addr string, req any, caller Caller) {
 // Start sends a request and calls done once in the process's scope. done receives the response, the server's error, or
 // a connection error: a dial error, ErrReset, ErrClosed or ErrConnectionLost. It receives sim.ErrTimeout if the timeout
 // expires (Forever or 0 means no timeout).
-func (t *Transport) Start(addr string, req any, within time.Duration, done func(resp any, err error)) *Exchange {
+func (t *Transport) Start(addr string, req any, timeout time.Duration, done func(resp any, err error)) *Exchange {
 	x := &Exchange{}
-	t.Begin(x, addr, req, answered(done))
-	if within > 0 {
-		x.timer = t.process.scope.AfterRun(within, "deadline", x)
+	t.Begin(x, addr, req, responseFunc(done))
+	if timeout > 0 {
+		x.timer = t.process.scope.AfterRun(timeout, "deadline", x)
 	}
 	return x
 }
 
 // Do is like Start but blocks the process until the request completes.
-func (t *Transport) Do(p *sim.Proc, addr string, req any, within time.Duration) (any, error) {
+func (t *Transport) Do(p *sim.Proc, addr string, req any, timeout time.Duration) (any, error) {
 	f := sim.NewFuture[any]()
-	x := t.Start(addr, req, within, f.Resolve)
+	x := t.Start(addr, req, timeout, f.Resolve)
 	resp, err := f.Await(p, sim.Forever)
 	x.Cancel()
 	return resp, err
@@ -161,7 +161,7 @@ func (t *Transport) Do(p *sim.Proc, addr string, req any, within time.Duration) 
 // stream normally.
 func (t *Transport) Stream(addr string, req any, on func(msg any), ended func(err error)) *Exchange {
 	x := &Exchange{}
-	t.Begin(x, addr, req, &streaming{on, ended})
+	t.Begin(x, addr, req, &streamFuncs{on, ended})
 	return x
 }
 
@@ -193,7 +193,7 @@ func (h *clientHost) dial(call *Exchange) {
 	h.dials++
 	number := h.dials
 	call.id = number
-	h.dialing = t.process.dial(h.addr, t.config.DialTimeout, t.config.Routed, func(conn *Conn, err error) {
+	h.dialing = t.process.dial(h.addr, t.config.DialTimeout, t.config.OnRouted, func(conn *Conn, err error) {
 		switch {
 		case err != nil:
 			if call.id == number && h.stopWaiting(call) { // skip an Exchange that has been reused for another request
@@ -221,12 +221,12 @@ func (h *clientHost) adopt(conn *Conn) {
 	config := &h.transport.config
 	cc := &clientConn{host: h, conn: conn, readIdle: config.ReadIdle, pingTimeout: config.PingTimeout}
 	if config.NoPings {
-		cc.readIdle, cc.silent.counts = tcpKeepAlive, true
+		cc.readIdle, cc.keepAlive.enabled = tcpKeepAlive, true
 	}
 	h.current = cc
 	conn.OnClose(func(err error) { cc.end(err) })
 	conn.deliverTo(cc)
-	cc.health = conn.scope.AfterRun(cc.readIdle, "read idle", cc)
+	cc.healthTimer = conn.scope.AfterRun(cc.readIdle, "read idle", cc)
 	waiting := h.waiting
 	h.waiting = nil
 	for _, call := range waiting {
@@ -238,27 +238,27 @@ func (cc *clientConn) send(call *Exchange) {
 	cc.lastID++
 	call.conn, call.id = cc, cc.lastID
 	cc.calls.add(call.id, call)
-	cc.conn.send(frame{kind: request, id: call.id, payload: call.payload})
+	cc.conn.send(frame{kind: frameRequest, id: call.id, payload: call.payload})
 	call.payload = nil
 }
 
 func (cc *clientConn) receive(f frame) {
 	switch f.kind {
-	case message:
+	case frameMessage:
 		if i := cc.calls.find(f.id); i >= 0 {
-			cc.calls[i].of.caller.Message(f.payload)
+			cc.calls[i].value.handler.Message(f.payload)
 		}
-	case reply:
+	case frameReply:
 		if call := cc.calls.take(f.id); call != nil {
 			call.finish(f.payload, f.err)
 		}
 		if cc.goAway && len(cc.calls) == 0 {
 			cc.conn.Close()
-			cc.unwatch()
+			cc.stopHealthCheck()
 		}
-	case pong:
+	case framePong:
 		cc.pinged = false
-	case goAway:
+	case frameGoAway:
 		cc.goAway = true
 		if cc.host.current == cc {
 			cc.host.current = nil
@@ -270,12 +270,12 @@ func (cc *clientConn) receive(f frame) {
 // connection if nothing arrives within PingTimeout. The timer is not reset for each frame, so a busy connection costs
 // almost nothing.
 func (cc *clientConn) Run() {
-	if cc.silent.counts {
-		cc.listen()
+	if cc.keepAlive.enabled {
+		cc.probeKeepAlive()
 		return
 	}
 	conn := cc.conn
-	silent := conn.net.dc.kernel.Now().Sub(conn.received)
+	silent := conn.net.dc.kernel.Now().Sub(conn.lastReceived)
 	limit := cc.readIdle
 	if cc.pinged && silent >= limit {
 		limit += cc.pingTimeout
@@ -283,11 +283,11 @@ func (cc *clientConn) Run() {
 		cc.pinged = false
 	}
 	switch {
-	case !cc.pinged && cc.keep():
+	case !cc.pinged && cc.tryElidePings():
 	case silent < limit:
-		cc.health = conn.scope.AfterRun(limit-silent, "read idle", cc)
+		cc.healthTimer = conn.scope.AfterRun(limit-silent, "read idle", cc)
 	case cc.pinged:
-		conn.net.dc.kernel.Because(conn.Silence(conn.received))
+		conn.net.dc.kernel.Because(conn.SilenceCause(conn.lastReceived))
 		cc.conn.Close()
 		cc.end(ErrConnectionLost)
 	default:
@@ -297,14 +297,14 @@ func (cc *clientConn) Run() {
 
 func (cc *clientConn) ping() {
 	cc.pinged = true
-	cc.conn.send(frame{kind: ping})
-	cc.health = cc.conn.scope.AfterRun(cc.pingTimeout, "ping", cc)
+	cc.conn.send(frame{kind: framePing})
+	cc.healthTimer = cc.conn.scope.AfterRun(cc.pingTimeout, "ping", cc)
 }
 
 // stopHealthCheck stops the connection's pings or keepalive probes.
-func (cc *clientConn) unwatch() {
-	cc.health.Stop()
-	cc.unkeep()
+func (cc *clientConn) stopHealthCheck() {
+	cc.healthTimer.Stop()
+	cc.stopElidingPings()
 }
 
 // end fails all requests on the connection with err.
@@ -312,31 +312,31 @@ func (cc *clientConn) end(err error) {
 	if cc.host.current == cc {
 		cc.host.current = nil
 	}
-	cc.unwatch()
+	cc.stopHealthCheck()
 	calls := cc.calls
 	cc.calls = nil
 	for _, call := range calls {
-		if call.of.conn == cc && call.of.id == call.id { // skip an Exchange that has been reused for another request
-			call.of.finish(nil, err)
+		if call.value.conn == cc && call.value.id == call.id { // skip an Exchange that has been reused for another request
+			call.value.finish(nil, err)
 		}
 	}
-	if lost := cc.host.transport.config.Lost; lost != nil {
+	if lost := cc.host.transport.config.OnLost; lost != nil {
 		lost(err)
 	}
 }
 
 func (x *Exchange) finish(payload any, err error) {
 	x.timer.Stop()
-	if caller := x.caller; caller != nil {
-		x.caller = nil
+	if caller := x.handler; caller != nil {
+		x.handler = nil
 		caller.Ended(payload, err)
 	}
 }
 
 // Run handles the expiry of the request's deadline.
 func (x *Exchange) Run() {
-	caller := x.caller
-	x.host.transport.process.Kernel().Because(x.Silence())
+	caller := x.handler
+	x.host.transport.process.Kernel().Because(x.SilenceCause())
 	x.Cancel()
 	caller.Ended(nil, sim.ErrTimeout)
 }
@@ -344,32 +344,32 @@ func (x *Exchange) Run() {
 // Send sends a message to the server on a stream. Wait for the server's first message before calling it, since the
 // server may not be listening until then.
 func (x *Exchange) Send(msg any) {
-	if x.caller != nil && x.conn != nil {
-		x.conn.conn.send(frame{kind: message, id: x.id, payload: msg})
+	if x.handler != nil && x.conn != nil {
+		x.conn.conn.send(frame{kind: frameMessage, id: x.id, payload: msg})
 	}
 }
 
 // Cancel cancels the request and notifies the server. The handler is not called again.
 func (x *Exchange) Cancel() {
-	if x.caller == nil {
+	if x.handler == nil {
 		return
 	}
-	x.caller = nil
+	x.handler = nil
 	x.timer.Stop()
 	if x.conn == nil {
 		x.host.stopWaiting(x)
 		return
 	}
 	if x.conn.calls.take(x.id) != nil {
-		x.conn.conn.send(frame{kind: cancelled, id: x.id})
+		x.conn.conn.send(frame{kind: frameCancel, id: x.id})
 	}
 }
 
 // IsConnectionError reports whether err means that no response arrived, so it is unknown whether the server processed
 // the request.
 func IsConnectionError(err error) bool {
-	for _, target := range [...]error{ErrRefused, ErrUnreachable, ErrReset, ErrDialTimeout, ErrNoRoute,
-		ErrClosed, ErrConnectionLost, ErrTimedOut, ErrNoAnswer, sim.ErrTimeout} {
+	for _, target := range [...]error{ErrRefused, ErrUnreachable, ErrReset, ErrDialTimeout, ErrNoSuchHost,
+		ErrClosed, ErrConnectionLost, ErrTimedOut, ErrConnectTimedOut, sim.ErrTimeout} {
 		if errors.Is(err, target) {
 			return true
 		}

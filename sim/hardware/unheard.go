@@ -16,10 +16,10 @@ import (
 const (
 	// minRTO is TCP's minimum retransmission timeout (Linux TCP_RTO_MIN). Each further loss of a message doubles the
 	// timeout, up to maxRTO (TCP_RTO_MAX).
-	retransmit    = 200 * time.Millisecond
-	maxRetransmit = 120 * time.Second
+	minRTO = 200 * time.Millisecond
+	maxRTO = 120 * time.Second
 	// tcpRetransmitLimit is how long a sender keeps retransmitting before it gives up: 15 retransmissions (tcp_retries2).
-	tcpRetransmission = 924600 * time.Millisecond
+	tcpRetransmitLimit = 924600 * time.Millisecond
 	// synRetries is the number of SYN retransmissions (tcp_syn_retries 6, tcp_syn_linear_timeouts 4), which take 131 s in
 	// total.
 	synRetries = 10
@@ -28,18 +28,18 @@ const (
 // untilNextRetransmit returns the time until TCP next retransmits data that has been unacknowledged since the given
 // time. The first retransmission is a loss probe (RFC 8985, 7). After that the timeout doubles, so each wait equals the
 // total time waited so far, up to maxRTO.
-func untilNextTry(since, now sim.Time) time.Duration {
-	total := retransmit
+func untilNextRetransmit(since, now sim.Time) time.Duration {
+	total := minRTO
 	for since.Add(total) <= now {
-		total += min(total, maxRetransmit)
+		total += min(total, maxRTO)
 	}
 	return since.Add(total).Sub(now)
 }
 
 // retransmitState is the state of a connection whose data is not being acknowledged.
-type unheard struct {
-	since sim.Time
-	end   sim.Timer // fails the connection when TCP gives up
+type retransmitState struct {
+	since       sim.Time
+	giveUpTimer sim.Timer // fails the connection when TCP gives up
 }
 
 // stall is the additional state of a connection that is blocked by a partition. If only the ACK direction is cut, the
@@ -55,10 +55,10 @@ type stall struct {
 const initialWindow = 10
 
 // startRetransmitting starts the timer after which TCP gives up waiting for an ACK.
-func (c *Conn) retry() {
-	if c.unheard == nil && !c.closed {
-		c.unheard = &unheard{since: c.net.dc.kernel.Now()}
-		c.unheard.end = c.scope.After(tcpRetransmission, "retransmission", c.giveUp)
+func (c *Conn) startRetransmitting() {
+	if c.retransmission == nil && !c.closed {
+		c.retransmission = &retransmitState{since: c.net.dc.kernel.Now()}
+		c.retransmission.giveUpTimer = c.scope.After(tcpRetransmitLimit, "retransmission", c.giveUp)
 	}
 }
 
@@ -66,7 +66,7 @@ func (c *Conn) giveUp() {
 	if c.net.dc.kernel.Broken("tcp_retries2") {
 		return
 	}
-	c.net.dc.kernel.Because(c.Silence(c.unheard.since))
+	c.net.dc.kernel.Because(c.SilenceCause(c.retransmission.since))
 	if c.stall != nil {
 		c.stall.held = nil
 	}
@@ -74,88 +74,88 @@ func (c *Conn) giveUp() {
 }
 
 // stopRetransmitting cancels the timer started by startRetransmitting.
-func (c *Conn) answered() {
-	if c.unheard != nil {
-		c.unheard.end.Stop()
-		c.unheard = nil
+func (c *Conn) stopRetransmitting() {
+	if c.retransmission != nil {
+		c.retransmission.giveUpTimer.Stop()
+		c.retransmission = nil
 	}
 }
 
 // onPeerUnresponsive is called when data has been sent to a machine that is off or frozen.
-func (c *Conn) unanswered() {
+func (c *Conn) onPeerUnresponsive() {
 	switch r := c.floating; {
-	case c.closed || c.unheard != nil:
+	case c.closed || c.retransmission != nil:
 	case r == nil:
-		c.retry()
-		c.peer.machine.unheard = append(c.peer.machine.unheard, c)
-	case r.first == 0 && c.peer.closed:
-		r.first = c.net.dc.kernel.Now()
+		c.startRetransmitting()
+		c.peer.machine.retransmittingConns = append(c.peer.machine.retransmittingConns, c)
+	case r.unackedSince == 0 && c.peer.closed:
+		r.unackedSince = c.net.dc.kernel.Now()
 		c.resend()
 	}
 }
 
 // stopAcknowledging is called when this end's machine stops acknowledging data, including packets already in flight.
-func (c *Conn) deaf() {
-	if c.arrival > c.net.dc.kernel.Now() {
-		c.peer.unanswered()
+func (c *Conn) stopAcknowledging() {
+	if c.lastArrival > c.net.dc.kernel.Now() {
+		c.peer.onPeerUnresponsive()
 	}
 }
 
 // resumeAcknowledging handles the connections that were retransmitting to the machine while it was unresponsive. After
 // a reboot, their next retransmission is answered with a reset.
-func (m *Machine) answersAgain() {
-	list := m.unheard
-	m.unheard = nil
+func (m *Machine) resumeAcknowledging() {
+	list := m.retransmittingConns
+	m.retransmittingConns = nil
 	for _, c := range list {
 		switch {
-		case c.closed || c.unheard == nil:
+		case c.closed || c.retransmission == nil:
 		case !c.peer.closed: // the retransmitted data arrives now
-			c.answered()
+			c.stopRetransmitting()
 		default:
-			c.scope.After(untilNextTry(c.unheard.since, m.dc.kernel.Now()), "retransmission", c.tryAgain)
+			c.scope.After(untilNextRetransmit(c.retransmission.since, m.dc.kernel.Now()), "retransmission", c.retransmitNow)
 		}
 	}
 }
 
-func (c *Conn) tryAgain() {
+func (c *Conn) retransmitNow() {
 	net, to := c.net, c.peer.machine
 	switch {
-	case c.closed || c.unheard == nil:
-	case net.cut(c.machine, to) || net.cut(to, c.machine):
-		c.stalls()
-	case !to.answers():
-		to.unheard = append(to.unheard, c)
+	case c.closed || c.retransmission == nil:
+	case net.isCut(c.machine, to) || net.isCut(to, c.machine):
+		c.checkStall()
+	case !to.isResponsive():
+		to.retransmittingConns = append(to.retransmittingConns, c)
 	default:
-		c.answered()
-		c.peerGone()
+		c.stopRetransmitting()
+		c.onPeerGone()
 	}
 }
 
 // onPeerGone handles a packet whose destination socket no longer exists. A running machine responds with a reset; a
 // machine that is off does not respond.
-func (c *Conn) peerGone() {
+func (c *Conn) onPeerGone() {
 	net, to := c.net, c.peer.machine
 	switch {
-	case c.unheard != nil || net.cut(to, c.machine): // the packet will be retransmitted later, or the reset is lost
-	case !to.answers():
-		c.unanswered()
+	case c.retransmission != nil || net.isCut(to, c.machine): // the packet will be retransmitted later, or the reset is lost
+	case !to.isResponsive():
+		c.onPeerUnresponsive()
 	default:
 		c.scope.After(net.delay(c.machine, to)+net.delay(to, c.machine), "reset", func() { c.fail(ErrReset) })
 	}
 }
 
 // checkStall reports whether a message sent now is blocked until a partition heals, and updates the stall state.
-func (c *Conn) stalls() bool {
+func (c *Conn) checkStall() bool {
 	net, to := c.net, c.peer.machine
-	lost := net.cut(c.machine, to)
-	if !lost && !net.cut(to, c.machine) {
+	lost := net.isCut(c.machine, to)
+	if !lost && !net.isCut(to, c.machine) {
 		return false
 	}
 	now := net.dc.kernel.Now()
 	if c.stall == nil {
-		c.stall = &stall{timeout: now.Add(retransmit), window: initialWindow}
+		c.stall = &stall{timeout: now.Add(minRTO), window: initialWindow}
 		net.stalled = append(net.stalled, c)
-		c.retry()
+		c.startRetransmitting()
 	}
 	c.stall.window--
 	return lost || c.stall.window < 0 || now >= c.stall.timeout
@@ -167,18 +167,18 @@ func (n *network) flush() {
 	stalled := n.stalled
 	n.stalled = nil
 	for _, c := range stalled {
-		if n.cut(c.machine, c.peer.machine) || n.cut(c.peer.machine, c.machine) {
+		if n.isCut(c.machine, c.peer.machine) || n.isCut(c.peer.machine, c.machine) {
 			n.stalled = append(n.stalled, c)
 			continue
 		}
 		held := c.stall.held
 		c.stall = nil
-		c.answered()
+		c.stopRetransmitting()
 		if !c.powered() { // the blocked messages were lost with the machine's memory
 			continue
 		}
 		if len(held) == 0 && c.peer.closed && c.floating == nil { // the data arrived, but its ACK was lost
-			c.peerGone()
+			c.onPeerGone()
 		}
 		for _, h := range held {
 			c.transmit(h)

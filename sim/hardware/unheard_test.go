@@ -10,9 +10,9 @@ import (
 
 // connectToSink connects a process on one machine to a sink on another. *end is set to the time and error when the
 // connection ends.
-func dialled(t *testing.T) (r *rig, c *Conn, end *string) {
-	r = &rig{}
-	r.k, r.dc, _, _ = pairOf(t)
+func connectToSink(t *testing.T) (r *proxyFixture, c *Conn, end *string) {
+	r = &proxyFixture{}
+	r.k, r.dc, _, _ = newMachinePair(t)
 	a, b := r.dc.Machine("a"), r.dc.Machine("b")
 	b.Start("sink", func(p *Process) {
 		_, err := p.Listen(80, func(c *Conn) { c.OnMessage(func(any) {}) })
@@ -26,13 +26,13 @@ func dialled(t *testing.T) (r *rig, c *Conn, end *string) {
 			c.OnClose(func(err error) { *end = fmt.Sprintf("%s %v", r.k.Now(), err) })
 		})
 	})
-	run(t, r.k, 10*time.Second)
+	runUntil(t, r.k, 10*time.Second)
 	return r, c, end
 }
 
 // A machine that has lost power or is partitioned acknowledges nothing. A sender's kernel gives up after about 15
 // minutes; an idle connection notices nothing.
-func TestSenderGivesUpASilentPeerAfterFifteenRetransmissions(t *testing.T) {
+func TestSenderTimesOutAfterFifteenRetransmissions(t *testing.T) {
 	for name, silence := range map[string]func(d *Datacenter, b *Machine){
 		"off":          func(_ *Datacenter, b *Machine) { b.PowerOff() },
 		"frozen":       func(_ *Datacenter, b *Machine) { b.Freeze() },
@@ -40,15 +40,15 @@ func TestSenderGivesUpASilentPeerAfterFifteenRetransmissions(t *testing.T) {
 		"cannot reply": func(d *Datacenter, b *Machine) { d.Cut(b, d.Machine("a"), false) },
 	} {
 		for _, sends := range []bool{true, false} {
-			r, c, end := dialled(t)
+			r, c, end := connectToSink(t)
 			silence(r.dc, r.dc.Machine("b"))
-			run(t, r.k, 20*time.Second)
+			runUntil(t, r.k, 20*time.Second)
 			if sends {
 				c.Send("hello")
 			}
-			run(t, r.k, 944*time.Second)
+			runUntil(t, r.k, 944*time.Second)
 			require.Empty(t, *end, name)
-			run(t, r.k, time.Hour)
+			runUntil(t, r.k, time.Hour)
 			want := ""
 			if sends {
 				want = "15:44.600 read: connection timed out"
@@ -59,48 +59,48 @@ func TestSenderGivesUpASilentPeerAfterFifteenRetransmissions(t *testing.T) {
 }
 
 // A packet that is in flight when the machine loses power is treated like one sent afterward.
-func TestPacketOnItsWayToADyingMachineIsSentAgain(t *testing.T) {
-	r, c, end := dialled(t)
+func TestPacketInFlightAtPowerOffIsRetransmitted(t *testing.T) {
+	r, c, end := connectToSink(t)
 	c.Send("hello")
 	r.dc.Machine("b").PowerOff()
-	run(t, r.k, time.Hour)
+	runUntil(t, r.k, time.Hour)
 	require.Equal(t, "15:34.600 read: connection timed out", *end)
 }
 
 // A machine that has rebooted after a power loss does not know the connection. The sender gets a reset on its next
 // retransmission, which is subject to exponential backoff.
-func TestReturningMachineResetsWithTheNextTry(t *testing.T) {
-	r, c, end := dialled(t)
+func TestRebootedMachineResetsOnNextRetransmission(t *testing.T) {
+	r, c, end := connectToSink(t)
 	r.dc.Machine("b").PowerOff()
 	c.Send("hello")
-	run(t, r.k, 40*time.Second)
+	runUntil(t, r.k, 40*time.Second)
 	r.dc.Machine("b").PowerOn()
 	c.Send("not before that")
-	run(t, r.k, time.Hour)
+	runUntil(t, r.k, time.Hour)
 	require.Equal(t, "1:01.202 read: connection reset by peer", *end) // 10 s + 0.2 s * 2^8 + a round trip
 }
 
-func TestSilenceThatEndsInTimeIsForgotten(t *testing.T) {
-	r, c, end := dialled(t)
+func TestShortOutagesDoNotAccumulate(t *testing.T) {
+	r, c, end := connectToSink(t)
 	b := r.dc.Machine("b")
 	for i := range 5 {
 		b.Freeze()
 		c.Send("hello")
-		run(t, r.k, time.Duration(2*i+1)*10*time.Minute)
+		runUntil(t, r.k, time.Duration(2*i+1)*10*time.Minute)
 		b.Thaw()
 		r.dc.Isolate(b)
 		c.Send("hello")
-		run(t, r.k, time.Duration(2*i+2)*10*time.Minute)
+		runUntil(t, r.k, time.Duration(2*i+2)*10*time.Minute)
 		r.dc.Heal()
 	}
-	run(t, r.k, 3*time.Hour)
+	runUntil(t, r.k, 3*time.Hour)
 	require.Empty(t, *end)
 }
 
 // A proxied connection consists of two TCP connections. When the one to the dead server times out, the proxy closes the
 // client's connection, although that one was healthy throughout.
-func TestProxyPassesOnThatItsServerIsGivenUp(t *testing.T) {
-	r := newRig(t, (*Conn).Forward)
+func TestProxyClosesClientWhenServerTimesOut(t *testing.T) {
+	r := newProxyFixture(t, (*Conn).Forward)
 	end := ""
 	client := NewTransport(r.processes[0], TransportConfig{NoPings: true})
 	ask := func() {
@@ -109,25 +109,25 @@ func TestProxyPassesOnThatItsServerIsGivenUp(t *testing.T) {
 		})
 	}
 	ask()
-	run(t, r.k, time.Second)
+	runUntil(t, r.k, time.Second)
 	require.Contains(t, end, "<nil>")
 	r.dc.Machine("server").PowerOff()
 	for minute := range 15 {
-		run(t, r.k, time.Duration(minute+1)*time.Minute)
+		runUntil(t, r.k, time.Duration(minute+1)*time.Minute)
 		require.True(t, client.Connected("proxy:80"))
 		ask()
 	}
-	run(t, r.k, 17*time.Minute)
+	runUntil(t, r.k, 17*time.Minute)
 	require.False(t, client.Connected("proxy:80"))
 }
 
-func TestDialWithoutATimeOutEndsAfterTheLastSYN(t *testing.T) {
-	k, _, a, b := pairOf(t)
+func TestDialWithoutTimeoutEndsAfterLastSYN(t *testing.T) {
+	k, _, a, b := newMachinePair(t)
 	b.PowerOff()
 	end := ""
 	a.Start("client", func(p *Process) {
 		p.Dial("b:80", -1, func(_ *Conn, err error) { end = fmt.Sprintf("%s %v", k.Now(), err) })
 	})
-	run(t, k, time.Hour)
+	runUntil(t, k, time.Hour)
 	require.Equal(t, "2:11.001 dial tcp 10.0.0.12:80: connect: connection timed out", end)
 }

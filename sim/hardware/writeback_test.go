@@ -9,20 +9,20 @@ import (
 
 // diskAfterPowerLoss calls touch, cuts the machine's power after wait, and returns the disk after the machine is back
 // on.
-func after(t *testing.T, wait time.Duration, touch func(d *Disk)) *Disk {
+func diskAfterPowerLoss(t *testing.T, wait time.Duration, touch func(d *Disk)) *Disk {
 	t.Helper()
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	require.NoError(t, a.Disk().WriteFileSync("/etc/old", []byte("old")))
-	run(t, k, 61*time.Second)
+	runUntil(t, k, 61*time.Second)
 	touch(a.Disk())
-	run(t, k, 61*time.Second+wait)
+	runUntil(t, k, 61*time.Second+wait)
 	a.PowerOff()
 	a.PowerOn()
 	return a.Disk()
 }
 
 // requireFiles checks the contents of files. An expected value of "-" means that the file must not exist.
-func holds(t *testing.T, d *Disk, want map[string]string) {
+func requireFiles(t *testing.T, d *Disk, want map[string]string) {
 	t.Helper()
 	for path, text := range want { // any order: each file is checked independently
 		got, err := d.ReadFile(path)
@@ -34,7 +34,7 @@ func holds(t *testing.T, d *Disk, want map[string]string) {
 }
 
 // Without an explicit sync, Linux persists directory entries within 5 s and the data of a new file within 35 s.
-func TestPowerCutLosesOnlyWhatIsYoung(t *testing.T) {
+func TestPowerLossLosesOnlyRecentWrites(t *testing.T) {
 	write := func(d *Disk) {
 		require.NoError(t, d.WriteFile("/etc/new", []byte("new")))
 		require.NoError(t, d.Append("/etc/old", Bytes("old and more")))
@@ -46,12 +46,12 @@ func TestPowerCutLosesOnlyWhatIsYoung(t *testing.T) {
 		40 * time.Second: {"/etc/new": "new", "/etc/old": "old and more"},
 		time.Hour:        {"/etc/new": "new", "/etc/old": "old and more"},
 	} {
-		holds(t, after(t, wait, write), want)
+		requireFiles(t, diskAfterPowerLoss(t, wait, write), want)
 	}
 }
 
 // ext4 ensures that a file that is rewritten, or replaced by a rename, is not empty after a power loss.
-func TestReplacedFilesAreTheOldOrTheNewOnes(t *testing.T) {
+func TestReplacedFileHasOldOrNewContent(t *testing.T) {
 	for _, replace := range []func(d *Disk){
 		func(d *Disk) { require.NoError(t, d.WriteFile("/etc/old", []byte("new"))) },
 		func(d *Disk) {
@@ -59,59 +59,59 @@ func TestReplacedFilesAreTheOldOrTheNewOnes(t *testing.T) {
 			require.NoError(t, d.Rename("/etc/.tmp", "/etc/old"))
 		},
 	} {
-		holds(t, after(t, time.Second, replace), map[string]string{"/etc/old": "old", "/etc/.tmp": "-"})
-		holds(t, after(t, 6*time.Second, replace), map[string]string{"/etc/old": "new", "/etc/.tmp": "-"})
+		requireFiles(t, diskAfterPowerLoss(t, time.Second, replace), map[string]string{"/etc/old": "old", "/etc/.tmp": "-"})
+		requireFiles(t, diskAfterPowerLoss(t, 6*time.Second, replace), map[string]string{"/etc/old": "new", "/etc/.tmp": "-"})
 	}
 }
 
 func TestRemovalAndRenameAreUndoneUntilTheJournalCommits(t *testing.T) {
 	move := func(d *Disk) { require.NoError(t, d.Rename("/etc/old", "/etc/moved")) }
-	holds(t, after(t, time.Second, move), map[string]string{"/etc/old": "old", "/etc/moved": "-"})
-	holds(t, after(t, 6*time.Second, move), map[string]string{"/etc/old": "-", "/etc/moved": "old"})
+	requireFiles(t, diskAfterPowerLoss(t, time.Second, move), map[string]string{"/etc/old": "old", "/etc/moved": "-"})
+	requireFiles(t, diskAfterPowerLoss(t, 6*time.Second, move), map[string]string{"/etc/old": "-", "/etc/moved": "old"})
 	remove := func(d *Disk) { d.Remove("/etc") }
-	holds(t, after(t, time.Second, remove), map[string]string{"/etc/old": "old"})
-	holds(t, after(t, 6*time.Second, remove), map[string]string{"/etc/old": "-"})
+	requireFiles(t, diskAfterPowerLoss(t, time.Second, remove), map[string]string{"/etc/old": "old"})
+	requireFiles(t, diskAfterPowerLoss(t, 6*time.Second, remove), map[string]string{"/etc/old": "-"})
 	again := func(d *Disk) {
 		d.Remove("/etc/old")
 		require.NoError(t, d.WriteFileSync("/etc/old", []byte("synced")))
 	}
-	holds(t, after(t, time.Second, again), map[string]string{"/etc/old": "synced"})
+	requireFiles(t, diskAfterPowerLoss(t, time.Second, again), map[string]string{"/etc/old": "synced"})
 }
 
 // sync(1) persists everything; fsync(2) persists one file and commits the journal.
-func TestSyncSavesAtOnce(t *testing.T) {
+func TestSyncPersistsImmediately(t *testing.T) {
 	write := func(d *Disk) {
 		require.NoError(t, d.WriteFile("/a", []byte("a")))
 		require.NoError(t, d.WriteFile("/b", []byte("b")))
 		require.NoError(t, d.WriteFile("/etc/old", []byte("new")))
 	}
-	holds(t, after(t, time.Second, func(d *Disk) {
+	requireFiles(t, diskAfterPowerLoss(t, time.Second, func(d *Disk) {
 		write(d)
 		d.Sync("/a", d.machine.Scope(), func(err error) { require.NoError(t, err) })
 	}), map[string]string{"/a": "a", "/b": "", "/etc/old": "new"})
-	holds(t, after(t, time.Second, func(d *Disk) {
+	requireFiles(t, diskAfterPowerLoss(t, time.Second, func(d *Disk) {
 		write(d)
 		d.SyncSystem(d.machine.Scope(), func() {})
 	}), map[string]string{"/a": "a", "/b": "b", "/etc/old": "new"})
 }
 
 func TestFrozenMachineWritesNothingBack(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	require.NoError(t, a.Disk().WriteFile("/new", []byte("new")))
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	a.Freeze()
-	run(t, k, time.Hour)
+	runUntil(t, k, time.Hour)
 	a.PowerOff()
-	holds(t, a.Disk(), map[string]string{"/new": "-"})
+	requireFiles(t, a.Disk(), map[string]string{"/new": "-"})
 }
 
 func TestBusyFileIsWrittenBackEveryHalfMinute(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	text := Bytes{}
 	for second := range 50 {
 		text = append(text[:len(text):len(text)], byte('0'+second/10))
 		require.NoError(t, a.Disk().Append("/var/log/app", text))
-		run(t, k, time.Duration(second+1)*time.Second)
+		runUntil(t, k, time.Duration(second+1)*time.Second)
 	}
 	a.PowerOff()
 	got, err := a.Disk().ReadFile("/var/log/app")
@@ -120,22 +120,22 @@ func TestBusyFileIsWrittenBackEveryHalfMinute(t *testing.T) {
 }
 
 func TestFilesInMemoryAreGoneAfterAReboot(t *testing.T) {
-	k, _, a, _ := pairOf(t)
+	k, _, a, _ := newMachinePair(t)
 	for _, path := range []string{"/run/flannel/subnet.env", "/proc/sys/net/ipv4/ip_forward", "/var/run/x", "/runbook"} {
 		require.NoError(t, a.Disk().WriteFile(path, []byte("x")))
 	}
 	a.Shutdown(nil)
-	run(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	a.PowerOn()
 	require.Equal(t, []string{"/runbook"}, a.Disk().List("/"))
 }
 
 // Writeback is computed lazily, only when its effect could be observed.
-func TestWritingBackIsNoEvent(t *testing.T) {
-	k, _, a, _ := pairOf(t)
-	run(t, k, time.Second)
+func TestWritebackSchedulesNoEvents(t *testing.T) {
+	k, _, a, _ := newMachinePair(t)
+	runUntil(t, k, time.Second)
 	steps := k.Steps()
 	require.NoError(t, a.Disk().WriteFile("/new", []byte("new")))
-	run(t, k, time.Hour)
+	runUntil(t, k, time.Hour)
 	require.Equal(t, steps, k.Steps())
 }

@@ -22,7 +22,7 @@ func storeError(err error) error {
 }
 
 // kvReader is the read interface shared by the store and its transactions.
-type ranger interface {
+type kvReader interface {
 	Get(key []byte) *KeyValue
 	Range(key, end []byte, o mvcc.RangeOptions) ([]*KeyValue, int64, error)
 }
@@ -33,7 +33,7 @@ func isGet(r *RangeRequest) bool {
 		r.MaxModRevision == 0 && r.MinCreateRevision == 0 && r.MaxCreateRevision == 0
 }
 
-func getOne(from ranger, key []byte) *RangeResponse {
+func getOne(from kvReader, key []byte) *RangeResponse {
 	kv := from.Get(key)
 	if kv == nil {
 		return &RangeResponse{}
@@ -46,14 +46,14 @@ func getOne(from ranger, key []byte) *RangeResponse {
 	return &one.response
 }
 
-func executeRange(from ranger, r *RangeRequest) (*RangeResponse, error) {
+func executeRange(from kvReader, r *RangeRequest) (*RangeResponse, error) {
 	if isGet(r) {
 		return getOne(from, r.Key), nil
 	}
-	everything := r.SortOrder != SortNone || r.MinModRevision != 0 || r.MaxModRevision != 0 || r.MinCreateRevision != 0 ||
+	fetchAll := r.SortOrder != SortNone || r.MinModRevision != 0 || r.MaxModRevision != 0 || r.MinCreateRevision != 0 ||
 		r.MaxCreateRevision != 0
 	limit := int(r.Limit)
-	if everything {
+	if fetchAll {
 		limit = 0
 	}
 	if limit > 0 {
@@ -64,7 +64,7 @@ func executeRange(from ranger, r *RangeRequest) (*RangeResponse, error) {
 	if err != nil {
 		return nil, storeError(err)
 	}
-	if everything {
+	if fetchAll {
 		kvs = slices.DeleteFunc(kvs, func(kv *KeyValue) bool {
 			return r.MaxModRevision != 0 && kv.ModRevision > r.MaxModRevision || kv.ModRevision < r.MinModRevision ||
 				r.MaxCreateRevision != 0 && kv.CreateRevision > r.MaxCreateRevision ||
@@ -78,7 +78,7 @@ func executeRange(from ranger, r *RangeRequest) (*RangeResponse, error) {
 	}
 	if r.KeysOnly {
 		for i, kv := range response.Kvs {
-			response.Kvs[i] = kv.With(nil)
+			response.Kvs[i] = kv.WithValue(nil)
 		}
 	}
 	return response, nil
@@ -133,7 +133,7 @@ func put(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
 			}
 		}
 	}
-	if prev := txn.PutPart(r.Key, value, r.Unstored, lease); r.PrevKv {
+	if prev := txn.PutPadded(r.Key, value, r.Unstored, lease); r.PrevKv {
 		return prev
 	}
 	return nil
@@ -150,9 +150,9 @@ func deleteRange(txn *mvcc.Txn, r *DeleteRangeRequest) *DeleteRangeResponse {
 
 // txn executes a transaction. It evaluates all comparisons, including nested ones, validates the chosen operations, and
 // then runs them.
-func (s *Server) txn(r *TxnRequest, wanted bool) (*TxnResponse, error) {
-	path := s.comparePath(s.path[:0], r)
-	s.path = path
+func (s *Server) txn(r *TxnRequest, needResponse bool) (*TxnResponse, error) {
+	path := s.comparePath(s.txnPath[:0], r)
+	s.txnPath = path
 	if _, err := s.checkTxn(r, path); err != nil {
 		return nil, err
 	}
@@ -165,7 +165,7 @@ func (s *Server) txn(r *TxnRequest, wanted bool) (*TxnResponse, error) {
 		return response, nil
 	}
 	txn := s.store.Write()
-	if !wanted {
+	if !needResponse {
 		writeTxn(txn, r, path)
 		txn.End()
 		return nil, nil
@@ -209,23 +209,23 @@ func (s *Server) compare(c *Compare) bool {
 	if len(c.RangeEnd) == 0 {
 		kv := s.store.Get(c.Key)
 		if kv == nil {
-			return c.Target != CompareValue && c.holds(&KeyValue{})
+			return c.Target != CompareValue && c.matches(&KeyValue{})
 		}
-		return c.holds(kv)
+		return c.matches(kv)
 	}
 	kvs, _, _ := s.store.Range(c.Key, c.RangeEnd, mvcc.RangeOptions{})
 	if len(kvs) == 0 {
-		return c.Target != CompareValue && c.holds(&KeyValue{})
+		return c.Target != CompareValue && c.matches(&KeyValue{})
 	}
 	for _, kv := range kvs {
-		if !c.holds(kv) {
+		if !c.matches(kv) {
 			return false
 		}
 	}
 	return true
 }
 
-func (c *Compare) holds(kv *KeyValue) bool {
+func (c *Compare) matches(kv *KeyValue) bool {
 	n := 0
 	switch c.Target {
 	case CompareValue:
@@ -275,7 +275,7 @@ func (s *Server) checkTxn(r *TxnRequest, path []bool) ([]bool, error) {
 }
 
 // singlePutResponse is the shared response of the most common transaction, which puts a single key.
-var plainPut = []ResponseOp{{Put: &PutResponse{}}}
+var singlePutResponse = []ResponseOp{{Put: &PutResponse{}}}
 
 // writeTxn is like runTxn but performs only the writes. It is used when no client is waiting for the response on this
 // member.
@@ -295,13 +295,13 @@ func writeTxn(txn *mvcc.Txn, r *TxnRequest, path []bool) []bool {
 	return path
 }
 
-func (s *Server) runTxn(from ranger, txn *mvcc.Txn, r *TxnRequest, path []bool) (*TxnResponse, []bool, error) {
+func (s *Server) runTxn(from kvReader, txn *mvcc.Txn, r *TxnRequest, path []bool) (*TxnResponse, []bool, error) {
 	ops := branch(r, path[0])
 	response := &TxnResponse{Succeeded: path[0]}
 	path = path[1:]
 	if len(ops) == 1 && ops[0].Put != nil && !ops[0].Put.PrevKv {
 		put(txn, ops[0].Put)
-		response.Responses = plainPut
+		response.Responses = singlePutResponse
 		return response, path, nil
 	}
 	response.Responses = make([]ResponseOp, len(ops))

@@ -16,7 +16,7 @@ import (
 )
 
 // applyResult is the result of applying a proposal.
-type outcome struct {
+type applyResult struct {
 	response any
 	err      error
 }
@@ -25,12 +25,12 @@ type outcome struct {
 func (s *Server) apply(entries []*pb.Entry) {
 	if s.blocked {
 		if len(s.unapplied) == 0 {
-			s.backend.waiting = s.kernel.Now()
+			s.backend.blockedSince = s.kernel.Now()
 		}
 		s.unapplied = append(s.unapplied, entries...)
 		return
 	}
-	s.commitDue()
+	s.commitIfDue()
 	for _, e := range entries {
 		if e.GetIndex() <= s.applied {
 			continue
@@ -39,11 +39,11 @@ func (s *Server) apply(entries []*pb.Entry) {
 		if !s.scope.Alive() {
 			return
 		}
-		s.applied, s.appliedAt = e.GetIndex(), e.GetTerm()
+		s.applied, s.appliedTerm = e.GetIndex(), e.GetTerm()
 	}
 	if len(entries) > 0 {
-		s.backend.written(s)
-		s.reads.applied()
+		s.backend.scheduleCommit(s)
+		s.reads.checkApplied()
 		s.process.Changed()
 	}
 }
@@ -60,56 +60,56 @@ func (s *Server) applyEntry(e *pb.Entry) {
 		}
 	default:
 		id, request := s.entries.decode(e.GetIndex(), e.Data)
-		wanted := s.proposals.waits(id)
-		if !wanted && readsOnly(request) {
+		needResponse := s.proposals.isPending(id)
+		if !needResponse && isReadOnlyRequest(request) {
 			return
 		}
-		result := s.applyUnlessCorrupt(request, wanted)
+		result := s.applyUnlessCorrupt(request, needResponse)
 		if result.err == ErrNoSpace {
-			s.kernel.Because(s.alarmed)
+			s.kernel.Because(s.alarmCause)
 		}
 		if result.err == ErrNoSpace && !s.hasAlarm(AlarmNoSpace) {
 			s.log.warn("etcdserver/server.go:2023", "message exceeded backend quota; raising alarm", "quota-size-bytes",
 				s.config.QuotaBytes, "quota-size", humanize.Bytes(uint64(s.config.QuotaBytes)), "error", ErrNoSpace.Error())
 			s.raiseNoSpace()
 		}
-		if wanted {
+		if needResponse {
 			s.proposals.finish(id, result)
 		}
 	}
 }
 
 // isReadOnlyRequest reports whether a request has no side effects, so it can be skipped if no client is waiting for it.
-func readsOnly(request any) bool {
+func isReadOnlyRequest(request any) bool {
 	txn, ok := request.(*TxnRequest)
 	return ok && txnReadOnly(txn)
 }
 
 // applyUnlessCorrupt applies a request, but rejects writes while the CORRUPT alarm is raised.
-func (s *Server) applyUnlessCorrupt(request any, wanted bool) outcome {
+func (s *Server) applyUnlessCorrupt(request any, needResponse bool) applyResult {
 	if s.hasAlarm(AlarmCorrupt) { // as in etcdserver/apply/corrupt.go
 		switch request.(type) {
 		case *PutRequest, *DeleteRangeRequest, *TxnRequest, *CompactionRequest, *LeaseGrantRequest, *LeaseRevokeRequest:
-			return outcome{nil, ErrCorrupt}
+			return applyResult{nil, ErrCorrupt}
 		}
 	}
-	return s.applyRequest(request, wanted)
+	return s.applyRequest(request, needResponse)
 }
 
 // applyRequest applies a request. It skips building the response if none is needed, as on every member but the one that
 // proposed it.
-func (s *Server) applyRequest(request any, wanted bool) outcome {
+func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 	switch r := request.(type) {
 	case *PutRequest:
-		return s.applyPut(r, wanted)
+		return s.applyPut(r, needResponse)
 	case *DeleteRangeRequest:
 		txn := s.store.Write()
 		response := deleteRange(txn, r)
 		txn.End()
 		response.Header = s.header()
-		return outcome{response, nil}
+		return applyResult{response, nil}
 	case *TxnRequest:
-		return s.applyTxn(r, wanted)
+		return s.applyTxn(r, needResponse)
 	case *CompactionRequest:
 		return s.applyCompaction(r)
 	case *LeaseGrantRequest:
@@ -117,24 +117,24 @@ func (s *Server) applyRequest(request any, wanted bool) outcome {
 	case *LeaseRevokeRequest:
 		return s.lessor.applyRevoke(r)
 	case *AlarmRequest:
-		s.process.Stir()
+		s.process.Wake()
 		return s.applyAlarm(r)
 	case *memberAttributes:
 		if m := s.cluster.members.find(r.MemberID); m != nil {
 			m.Name, m.ClientURLs = r.Name, r.ClientURLs
 			s.cluster.changes++
 		}
-		return outcome{}
+		return applyResult{}
 	case *clusterVersionSet:
 		if s.cluster.version != r.Version {
 			s.cluster.version = r.Version
 			s.log.info("membership/cluster.go:689", "set initial cluster version", "cluster-id", logline.ID(s.cluster.id),
 				"local-member-id", logline.ID(s.id), "cluster-version", strings.TrimSuffix(r.Version, ".0"))
 		}
-		return outcome{}
+		return applyResult{}
 	}
 	sim.Assert(false, "an entry holds %T", request)
-	return outcome{}
+	return applyResult{}
 }
 
 // batchInterval is how often the backend database is committed (storage/backend/backend.go defaultBatchInterval).
@@ -142,7 +142,7 @@ const batchInterval = 100 * time.Millisecond
 
 // commitIfDue commits the store if a batch interval boundary has passed since the last call. The database size is
 // updated only on commit.
-func (s *Server) commitDue() {
+func (s *Server) commitIfDue() {
 	if batch := int64(s.kernel.Now().Duration() / batchInterval); batch != s.batch {
 		s.batch = batch
 		s.store.Commit()
@@ -150,7 +150,7 @@ func (s *Server) commitDue() {
 }
 
 func (s *Server) overQuota(cost int64) bool {
-	s.commitDue()
+	s.commitIfDue()
 	return s.store.Size()+cost >= s.config.QuotaBytes
 }
 
@@ -163,47 +163,47 @@ const (
 
 func putCost(r *PutRequest) int64 { return kvOverhead + int64(len(r.Key)+len(r.Value)) + r.Unstored }
 
-func (s *Server) applyPut(r *PutRequest, wanted bool) outcome {
+func (s *Server) applyPut(r *PutRequest, needResponse bool) applyResult {
 	if s.hasAlarm(AlarmNoSpace) {
-		return outcome{nil, ErrNoSpace}
+		return applyResult{nil, ErrNoSpace}
 	}
 	full := s.overQuota(putCost(r))
 	if err := s.checkPut(r); err != nil {
-		return outcome{nil, err}
+		return applyResult{nil, err}
 	}
 	txn := s.store.Write()
 	prev := put(txn, r)
 	txn.End()
 	if full {
-		return outcome{nil, ErrNoSpace} // an error result carries no response
+		return applyResult{nil, ErrNoSpace} // an error result carries no response
 	}
-	if !wanted {
-		return outcome{}
+	if !needResponse {
+		return applyResult{}
 	}
-	return outcome{&PutResponse{s.header(), prev}, nil}
+	return applyResult{&PutResponse{s.header(), prev}, nil}
 }
 
-func (s *Server) applyTxn(r *TxnRequest, wanted bool) outcome {
+func (s *Server) applyTxn(r *TxnRequest, needResponse bool) applyResult {
 	cost := txnCost(r)
 	if cost > 0 && s.hasAlarm(AlarmNoSpace) {
-		return outcome{nil, ErrNoSpace}
+		return applyResult{nil, ErrNoSpace}
 	}
 	full := cost > 0 && s.overQuota(cost)
-	response, err := s.txn(r, wanted)
+	response, err := s.txn(r, needResponse)
 	if err != nil {
-		return outcome{nil, err}
+		return applyResult{nil, err}
 	}
 	if full {
-		return outcome{response, ErrNoSpace}
+		return applyResult{response, ErrNoSpace}
 	}
-	return outcome{response, nil}
+	return applyResult{response, nil}
 }
 
-func (s *Server) applyCompaction(r *CompactionRequest) outcome {
+func (s *Server) applyCompaction(r *CompactionRequest) applyResult {
 	if err := s.store.Compact(r.Revision); err != nil {
-		return outcome{nil, storeError(err)}
+		return applyResult{nil, storeError(err)}
 	}
-	return outcome{&CompactionResponse{s.header()}, nil}
+	return applyResult{&CompactionResponse{s.header()}, nil}
 }
 
 func (s *Server) hasAlarm(kind AlarmType) bool {
@@ -215,7 +215,7 @@ func (s *Server) hasAlarm(kind AlarmType) bool {
 	return false
 }
 
-func (s *Server) applyAlarm(r *AlarmRequest) outcome {
+func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 	response := &AlarmResponse{Header: s.header()}
 	switch r.Action {
 	case AlarmGet:
@@ -232,7 +232,7 @@ func (s *Server) applyAlarm(r *AlarmRequest) outcome {
 		if response.Alarms = []AlarmMember{a}; slices.Contains(s.alarms, a) {
 			break
 		}
-		s.alarms, s.alarmed = append(s.alarms, a), s.kernel.Cause()
+		s.alarms, s.alarmCause = append(s.alarms, a), s.kernel.Cause()
 		s.store.Touch()
 		if s.log.minor < 6 {
 			s.log.warn("etcdserver/apply.go:721", "alarm raised", "alarm", a.Alarm.String(), "from", logline.ID(a.MemberID))
@@ -251,19 +251,19 @@ func (s *Server) applyAlarm(r *AlarmRequest) outcome {
 			}
 		}
 		if s.alarms = kept; len(kept) == 0 {
-			s.alarmed = 0
+			s.alarmCause = 0
 		}
 		s.store.Touch()
 		if len(response.Alarms) > 0 && s.isLeader() {
 			s.emit(sim.Story, "AlarmDisarmed", "the alarm "+r.Alarm.String()+" was disarmed")
 		}
 	}
-	return outcome{response, nil}
+	return applyResult{response, nil}
 }
 
 // raiseNoSpace proposes a NOSPACE alarm for this member.
 func (s *Server) raiseNoSpace() {
-	s.propose(&AlarmRequest{Action: AlarmActivate, MemberID: s.id, Alarm: AlarmNoSpace}, nobody)
+	s.propose(&AlarmRequest{Action: AlarmActivate, MemberID: s.id, Alarm: AlarmNoSpace}, discardResponse)
 }
 
 // memberContext is the member information carried in the context of a configuration change.
@@ -279,18 +279,18 @@ func encodeContext(c memberContext) []byte {
 }
 
 func (s *Server) applyConfChange(e *pb.Entry) {
-	s.process.Stir()
+	s.process.Wake()
 	cc := &pb.ConfChange{}
 	err := proto.Unmarshal(e.Data, cc)
 	sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	if err := s.validateConfChange(cc); err != nil {
 		cc.NodeId = new(etcdraft.None) // makes the change a no-op
 		s.confState = s.node.ApplyConfChange(cc)
-		s.proposals.finish(cc.GetId(), outcome{nil, err})
+		s.proposals.finish(cc.GetId(), applyResult{nil, err})
 		return
 	}
 	s.confState = s.node.ApplyConfChange(cc)
-	s.elections.fix()
+	s.electionTimer.override()
 	var about memberContext
 	if len(cc.Context) > 0 {
 		err := json.Unmarshal(cc.Context, &about)
@@ -298,7 +298,7 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 	}
 	s.changeMembership(cc, about)
 	s.raftLog.confState = s.confState
-	s.proposals.finish(cc.GetId(), outcome{s.cluster.list(), nil})
+	s.proposals.finish(cc.GetId(), applyResult{s.cluster.list(), nil})
 	if cc.GetType() == pb.ConfChangeRemoveNode && cc.GetNodeId() == s.id {
 		s.leaveCluster()
 	}
@@ -364,14 +364,14 @@ func (s *Server) changeMembership(cc *pb.ConfChange, about memberContext) {
 // leaveCluster makes a removed member exit after a short delay, which lets the other members learn of the removal
 // (etcdserver/server.go: releaseDelayAfterSnapshot and "the member has been permanently removed from the cluster").
 func (s *Server) leaveCluster() {
-	s.scope.After(s.config.Election, "removed", s.removed)
+	s.scope.After(s.config.Election, "removed", s.exitAfterRemoval)
 }
 
-func (s *Server) removed() {
+func (s *Server) exitAfterRemoval() {
 	s.log.warn("etcdserver/server.go:860", "server error", "error",
 		"the member has been permanently removed from the cluster")
 	s.log.warn("etcdserver/server.go:861", "data-dir used by this member must be removed")
-	for _, x := range s.peers.order {
+	for _, x := range s.peers.list {
 		s.logStopped(x)
 	}
 	s.emit(sim.Story, "MemberRemoved", s.config.Name+" was removed from the cluster and ends")

@@ -12,28 +12,28 @@ import (
 // starts 100 ms after the previous one ended, if anything was written. It takes two fsyncs, during which the member
 // applies no entries and starts no reads. Leaves out: commits on disks whose fsync never exceeds 2 ms, the extra commit
 // when a lease ends, and contention between database and WAL fsyncs.
-type backend struct {
-	ended   sim.Time // when the last commit finished
-	timer   sim.Timer
-	waiting sim.Time // when the first entry in Server.unapplied was queued
+type backendCommitter struct {
+	lastCommitEnd sim.Time // when the last commit finished
+	timer         sim.Timer
+	blockedSince  sim.Time // when the first entry in Server.unapplied was queued
 }
 
 // fastFsyncLimit is the fsync latency up to which commits are treated as instantaneous. A heuristic: they would delay
 // one request in 25 by 2 ms on average, which is below the resolution of the recordings of real members.
-const quickSync = 2 * time.Millisecond
+const fastFsyncLimit = 2 * time.Millisecond
 
 // scheduleCommit schedules the next commit after a write, unless one is already scheduled.
-func (b *backend) written(s *Server) {
-	if s.config.UnsafeNoFsync || s.process.Machine().Disk().LongestSync() <= quickSync || b.timer.Pending() ||
+func (b *backendCommitter) scheduleCommit(s *Server) {
+	if s.config.UnsafeNoFsync || s.process.Machine().Disk().LongestSync() <= fastFsyncLimit || b.timer.Pending() ||
 		s.kernel.Broken("database commit") {
 		return
 	}
-	b.timer = s.scope.After(batchInterval-s.kernel.Now().Sub(b.ended)%batchInterval, "database commit",
+	b.timer = s.scope.After(batchInterval-s.kernel.Now().Sub(b.lastCommitEnd)%batchInterval, "database commit",
 		func() { b.commit(s) })
 }
 
 // commit simulates a bbolt commit: one fsync for the data pages and one for the meta page.
-func (b *backend) commit(s *Server) {
+func (b *backendCommitter) commit(s *Server) {
 	if s.blocked { // a defragmentation in progress also commits the database
 		return
 	}
@@ -41,7 +41,7 @@ func (b *backend) commit(s *Server) {
 	disk := s.process.Machine().Disk()
 	disk.Wait(s.scope, func() {
 		disk.Wait(s.scope, func() {
-			b.ended = s.kernel.Now()
+			b.lastCommitEnd = s.kernel.Now()
 			s.unblock()
 		})
 	})
@@ -49,11 +49,11 @@ func (b *backend) commit(s *Server) {
 
 // unblock applies the entries and serves the requests that were waiting for the database.
 func (s *Server) unblock() {
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	s.blocked = false
-	entries, later := s.unapplied, s.watches.later
-	s.unapplied, s.watches.later = nil, nil
-	if took := s.kernel.Now().Sub(s.backend.waiting); len(entries) > 0 && took > slowApply {
+	entries, later := s.unapplied, s.watches.blockedReads
+	s.unapplied, s.watches.blockedReads = nil, nil
+	if took := s.kernel.Now().Sub(s.backend.blockedSince); len(entries) > 0 && took > slowApply {
 		s.logSlowApply(entries[0], took)
 	}
 	s.apply(entries)

@@ -22,10 +22,10 @@ const (
 type connState uint8
 
 const (
-	connecting connState = iota
-	ready
-	transientFailure
-	shutdown
+	connConnecting connState = iota
+	connReady
+	connTransientFailure
+	connShutdown
 )
 
 // subConn maintains a client's connection to one endpoint. A lost connection is redialed immediately, and a failed
@@ -33,22 +33,22 @@ const (
 //
 // Models gRPC's addrConn and pick_first under clientv3's round_robin balancer.
 type subConn struct {
-	client   *Client
-	endpoint string
-	state    connState // the state seen by the balancer; a transient failure persists until the connection is ready
-	dialing  bool
-	failures int
-	conn     *hardware.Conn
-	cancel   func()
-	began    sim.Time
-	calls    []*call
-	health   sim.Timer
-	silence  sim.Timer // TCP_USER_TIMEOUT timer; runs while sent data is unacknowledged
-	pinged   bool
-	answered sim.Time    // time of the last ping that was skipped because it was certain to be answered
-	drained  bool        // the member has sent GOAWAY
-	err      error       // error from the most recent connection attempt
-	failedBy sim.EventID // the trace event that explains why the attempt failed or the connection was lost
+	client         *Client
+	endpoint       string
+	state          connState // the state seen by the balancer; a transient failure persists until the connection is ready
+	dialing        bool
+	failures       int
+	conn           *hardware.Conn
+	cancel         func()
+	began          sim.Time
+	calls          []*clientCall
+	health         sim.Timer
+	userTimeout    sim.Timer // TCP_USER_TIMEOUT timer; runs while sent data is unacknowledged
+	pinged         bool
+	lastElidedPing sim.Time    // time of the last ping that was skipped because it was certain to be answered
+	drained        bool        // the member has sent GOAWAY
+	err            error       // error from the most recent connection attempt
+	failureCause   sim.EventID // the trace event that explains why the attempt failed or the connection was lost
 }
 
 func (sc *subConn) connect() {
@@ -58,34 +58,34 @@ func (sc *subConn) connect() {
 	}
 	sc.dialing, sc.began = true, c.now()
 	if c.config.StrictURLs && HasBracketedIPv4(sc.endpoint) {
-		sc.failed(fmt.Errorf("transport: Error while dialing: dial tcp: address %s: too many colons in address",
+		sc.onConnectFailed(fmt.Errorf("transport: Error while dialing: dial tcp: address %s: too many colons in address",
 			sc.endpoint))
 		return
 	}
 	limit := max(minConnectTimeout, sc.backoff())
-	timeout := c.scope().After(limit, "connect time-out", func() { sc.failed(hardware.ErrDialTimeout) })
+	timeout := c.scope().After(limit, "connect time-out", func() { sc.onConnectFailed(hardware.ErrDialTimeout) })
 	sc.cancel = c.process.Dial(sc.endpoint, limit, func(conn *hardware.Conn, err error) {
 		if err != nil {
 			timeout.Stop()
-			sc.failed(fmt.Errorf("transport: Error while dialing: %w", err))
+			sc.onConnectFailed(fmt.Errorf("transport: Error while dialing: %w", err))
 			return
 		}
 		sc.conn = conn
 		if c.config.Credentials != nil {
-			conn.Send(theHello)
+			conn.Send(helloFrame)
 		}
 		conn.OnClose(func(err error) {
 			timeout.Stop()
-			sc.lost(conn, err)
+			sc.onConnectionLost(conn, err)
 		})
 		conn.OnMessage(func(msg any) {
 			switch m := msg.(type) {
-			case *settings:
+			case *settingsFrame:
 				timeout.Stop()
-				sc.up(m)
+				sc.onConnected(m)
 			case *notGRPC:
 				timeout.Stop()
-				sc.failed(errNotGRPC)
+				sc.onConnectFailed(errNotGRPC)
 			default:
 				sc.receive(msg)
 			}
@@ -114,12 +114,12 @@ func (sc *subConn) backoff() time.Duration {
 }
 
 // onConnectFailed handles a failed connection attempt and schedules the next one.
-func (sc *subConn) failed(err error) {
+func (sc *subConn) onConnectFailed(err error) {
 	c := sc.client
 	if !sc.dialing {
 		return
 	}
-	sc.dialing, sc.err, sc.failedBy = false, err, c.process.Kernel().Cause()
+	sc.dialing, sc.err, sc.failureCause = false, err, c.process.Kernel().Cause()
 	if sc.cancel != nil {
 		sc.cancel()
 	}
@@ -127,10 +127,10 @@ func (sc *subConn) failed(err error) {
 		sc.conn = nil
 		conn.Close()
 	}
-	if c.config.Unreachable != nil {
-		c.config.Unreachable(sc.endpoint, err)
+	if c.config.OnDialFailed != nil {
+		c.config.OnDialFailed(sc.endpoint, err)
 	}
-	sc.state = transientFailure
+	sc.state = connTransientFailure
 	wait := sc.backoff() - c.now().Sub(sc.began)
 	sc.failures++
 	c.scope().After(wait, "grpc back-off", sc.connect)
@@ -138,13 +138,13 @@ func (sc *subConn) failed(err error) {
 }
 
 // onConnected handles the member's initial settings frame.
-func (sc *subConn) up(first *settings) {
+func (sc *subConn) onConnected(first *settingsFrame) {
 	c := sc.client
-	if err := first.admits(c.config.Credentials); err != nil && !c.scope().Kernel().Broken("client certificate") {
-		sc.failed(err)
+	if err := first.checkHandshake(c.config.Credentials); err != nil && !c.scope().Kernel().Broken("client certificate") {
+		sc.onConnectFailed(err)
 		return
 	}
-	sc.dialing, sc.failures, sc.state, sc.drained, sc.pinged = false, 0, ready, false, false
+	sc.dialing, sc.failures, sc.state, sc.drained, sc.pinged = false, 0, connReady, false, false
 	if c.config.KeepAliveTime > 0 {
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	}
@@ -152,24 +152,24 @@ func (sc *subConn) up(first *settings) {
 }
 
 // onConnectionLost fails the calls on a connection that has ended, and reconnects.
-func (sc *subConn) lost(conn *hardware.Conn, err error) {
+func (sc *subConn) onConnectionLost(conn *hardware.Conn, err error) {
 	if sc.conn != conn {
 		return
 	}
 	sc.conn = nil
 	sc.health.Stop()
-	sc.silence.Stop()
+	sc.userTimeout.Stop()
 	if sc.dialing { // the connection ended before the settings frame arrived
-		sc.failed(fmt.Errorf("error reading server preface: %w", err))
+		sc.onConnectFailed(fmt.Errorf("error reading server preface: %w", err))
 		return
 	}
-	sc.state, sc.failedBy = connecting, sc.client.process.Kernel().Cause()
+	sc.state, sc.failureCause = connConnecting, sc.client.process.Kernel().Cause()
 	calls := sc.calls
 	sc.calls = nil
 	failure := &Error{Unavailable, "error reading from server: " + err.Error(), false}
 	sc.client.scope().After(0, "reconnect", sc.connect)
 	for _, x := range calls {
-		x.failed(failure)
+		x.onFailure(failure)
 	}
 	sc.client.stateChanged()
 }
@@ -181,29 +181,29 @@ func (sc *subConn) Run() {
 	if sc.conn == nil {
 		return
 	}
-	heard := max(sc.conn.Received(), sc.answered)
+	heard := max(sc.conn.Received(), sc.lastElidedPing)
 	silent := c.now().Sub(heard)
 	switch {
-	case (!sc.pinged || silent < c.config.KeepAliveTime) && sc.conn.Sound():
+	case (!sc.pinged || silent < c.config.KeepAliveTime) && sc.conn.Healthy():
 		sc.pinged = false
 		if silent >= c.config.KeepAliveTime {
-			sc.answered = c.now()
+			sc.lastElidedPing = c.now()
 		}
-		sc.conn.Rest(sc)
+		sc.conn.Quiesce(sc)
 	case silent < c.config.KeepAliveTime:
 		sc.pinged = false
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime-silent, "keepalive", sc)
 	case sc.pinged && silent >= c.config.KeepAliveTime+c.config.KeepAliveTimeout:
 		conn := sc.conn
-		c.process.Kernel().Because(conn.Silence(heard))
+		c.process.Kernel().Because(conn.SilenceCause(heard))
 		conn.Close()
-		sc.lost(conn, errKeepalive)
+		sc.onConnectionLost(conn, errKeepalive)
 	case len(sc.calls) == 0: // gRPC sends no pings without an active stream
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	default:
 		if !sc.pinged {
 			sc.pinged = true
-			sc.conn.Send(thePing)
+			sc.conn.Send(pingFrame)
 			sc.awaitAck()
 		}
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTimeout, "keepalive", sc)
@@ -213,9 +213,9 @@ func (sc *subConn) Run() {
 // Resume schedules the next ping as if all skipped pings had been sent and answered.
 func (sc *subConn) Resume() {
 	c := sc.client
-	heard, period := max(sc.conn.Received(), sc.answered), c.config.KeepAliveTime
-	sc.answered = heard.Add(c.now().Sub(heard) / period * period)
-	sc.health = c.scope().AtRun(sc.answered.Add(period), "keepalive", sc)
+	heard, period := max(sc.conn.Received(), sc.lastElidedPing), c.config.KeepAliveTime
+	sc.lastElidedPing = heard.Add(c.now().Sub(heard) / period * period)
+	sc.health = c.scope().AtRun(sc.lastElidedPing.Add(period), "keepalive", sc)
 }
 
 // awaitAck closes the connection if sent data stays unacknowledged for KeepAliveTimeout, which gRPC sets as the
@@ -223,14 +223,14 @@ func (sc *subConn) Resume() {
 // kernel still acknowledges data.
 func (sc *subConn) awaitAck() {
 	conn, limit := sc.conn, sc.client.config.KeepAliveTimeout
-	if sc.client.config.KeepAliveTime == 0 || sc.silence.Pending() || !conn.Unacknowledged() {
+	if sc.client.config.KeepAliveTime == 0 || sc.userTimeout.Pending() || !conn.Unacknowledged() {
 		return
 	}
-	sc.silence = sc.client.scope().After(limit, "TCP user time-out", func() {
+	sc.userTimeout = sc.client.scope().After(limit, "TCP user time-out", func() {
 		if sc.conn == conn && conn.Unacknowledged() {
-			sc.client.process.Kernel().Because(conn.Silence(sc.client.now().Add(-limit)))
+			sc.client.process.Kernel().Because(conn.SilenceCause(sc.client.now().Add(-limit)))
 			conn.Close()
-			sc.lost(conn, hardware.ErrTimedOut)
+			sc.onConnectionLost(conn, hardware.ErrTimedOut)
 		}
 	})
 }
@@ -239,7 +239,7 @@ var errKeepalive = &Error{Unavailable, "keepalive ping failed to receive ACK wit
 
 func (sc *subConn) receive(msg any) {
 	switch m := msg.(type) {
-	case *serverAnswer:
+	case *serverResponse:
 		for i, x := range sc.calls {
 			if x.frame.id != m.id {
 				continue
@@ -250,16 +250,16 @@ func (sc *subConn) receive(msg any) {
 				sc.calls[last] = nil
 				sc.calls = sc.calls[:last]
 			}
-			x.received(m)
+			x.onResponse(m)
 			break
 		}
-		if m.of != nil {
-			m.of.taken()
+		if m.owner != nil {
+			m.owner.recycle()
 		}
 		sc.maybeClose()
 	case *goAway:
 		sc.drained = true
-		sc.state = connecting
+		sc.state = connConnecting
 		sc.client.stateChanged()
 		sc.maybeClose()
 	}
@@ -273,20 +273,20 @@ func (sc *subConn) maybeClose() {
 	sc.conn.Close()
 	sc.conn = nil
 	sc.health.Stop()
-	sc.silence.Stop()
+	sc.userTimeout.Stop()
 	sc.connect()
 }
 
 // send sends a call's request on the connection.
-func (sc *subConn) send(x *call) {
-	x.on = sc
+func (sc *subConn) send(x *clientCall) {
+	x.conn = sc
 	sc.calls = append(sc.calls, x)
 	sc.conn.Send(&x.frame)
 	sc.awaitAck()
 }
 
 // cancelCall removes a call from the connection and notifies the member.
-func (sc *subConn) forget(x *call) {
+func (sc *subConn) cancelCall(x *clientCall) {
 	if i := slices.Index(sc.calls, x); i >= 0 {
 		sc.calls = slices.Delete(sc.calls, i, i+1)
 		if sc.conn != nil {

@@ -23,16 +23,16 @@ const (
 // Models clientv3 (client/v3, v3.6): round robin over the connected endpoints, gRPC's backoff, the rules for which
 // requests are retried, and resuming watches. Leaves out: multiplexing several watches on one stream.
 type Client struct {
-	process *hardware.Process
-	config  ClientConfig
-	conns   []*subConn
-	turn    int
-	lastID  uint64
-	picking []*call // calls waiting for a ready connection
-	watches []*watch
-	waiters []func() // callbacks waiting for the first connection
-	closed  bool
-	calls   sim.Spares[call]
+	process      *hardware.Process
+	config       ClientConfig
+	conns        []*subConn
+	nextEndpoint int
+	lastID       uint64
+	waitingCalls []*clientCall // calls waiting for a ready connection
+	watches      []*clientWatch
+	waiters      []func() // callbacks waiting for the first connection
+	closed       bool
+	calls        sim.FreeList[clientCall]
 }
 
 // NewClient returns a client that runs in process p. It starts dialing immediately.
@@ -49,13 +49,13 @@ func NewClient(p *hardware.Process, config ClientConfig) *Client {
 
 // WaitConnected waits for the first connection, as clientv3.New does with grpc.WithBlock. If the timeout expires it
 // returns sim.ErrTimeout ("context deadline exceeded").
-func (c *Client) WaitConnected(p *sim.Proc, within time.Duration) error {
+func (c *Client) WaitConnected(p *sim.Proc, timeout time.Duration) error {
 	if c.Connected() {
 		return nil
 	}
 	f := sim.NewFuture[bool]()
 	c.waiters = append(c.waiters, func() { f.Resolve(true, nil) })
-	_, err := f.Await(p, within)
+	_, err := f.Await(p, timeout)
 	return err
 }
 
@@ -73,7 +73,7 @@ func (c *Client) DialError() error {
 // Connected reports whether any endpoint is connected and serving.
 func (c *Client) Connected() bool {
 	for _, sc := range c.conns {
-		if sc.state == ready {
+		if sc.state == connReady {
 			return true
 		}
 	}
@@ -91,36 +91,36 @@ func (c *Client) Close() {
 			sc.cancel()
 		}
 		sc.health.Stop()
-		sc.calls, sc.state = nil, shutdown
+		sc.calls, sc.state = nil, connShutdown
 		if sc.conn != nil {
 			sc.conn.Close()
 			sc.conn = nil
 		}
 	}
-	c.picking, c.watches = nil, nil
+	c.waitingCalls, c.watches = nil, nil
 }
 
 // silenceCause returns the trace event that explains why the call has had no response, or 0 if unknown.
-func (x *call) silence() sim.EventID {
-	if x.on != nil && x.on.conn != nil {
-		return x.on.conn.Silence(x.began)
+func (x *clientCall) silenceCause() sim.EventID {
+	if x.conn != nil && x.conn.conn != nil {
+		return x.conn.conn.SilenceCause(x.began)
 	}
-	return x.client.Silence(x.began)
+	return x.client.SilenceCause(x.began)
 }
 
 // SilenceCause returns the trace event that may explain why the client's members have not responded since the given
 // time, or 0 if unknown. Members with calls in flight are considered first.
-func (c *Client) Silence(since sim.Time) sim.EventID {
+func (c *Client) SilenceCause(since sim.Time) sim.EventID {
 	for _, sc := range c.conns {
 		if sc.conn != nil && len(sc.calls) > 0 {
-			if id := sc.conn.Silence(since); id != 0 {
+			if id := sc.conn.SilenceCause(since); id != 0 {
 				return id
 			}
 		}
 	}
 	for _, sc := range c.conns {
-		if sc.state != ready && sc.failedBy != 0 {
-			return sc.failedBy
+		if sc.state != connReady && sc.failureCause != 0 {
+			return sc.failureCause
 		}
 	}
 	return 0
@@ -133,85 +133,85 @@ func (c *Client) random() *sim.Stream {
 }
 
 // clientCall is one request, including its retries, or one stream.
-type call struct {
-	client   *Client
-	frame    clientRequest // the request frame, reused for every attempt
-	attempts int
-	over     bool
-	stream   bool
-	done     func(any, error)
-	answer   sim.Future[any] // receives the result when done is nil, as in Client.Do
-	message  func(any)       // callback for each message of a stream
-	on       *subConn
-	deadline sim.Timer
-	retry    sim.Timer
-	began    sim.Time
+type clientCall struct {
+	client    *Client
+	frame     clientRequest // the request frame, reused for every attempt
+	attempts  int
+	finished  bool
+	stream    bool
+	done      func(any, error)
+	result    sim.Future[any] // receives the result when done is nil, as in Client.Do
+	onMessage func(any)       // callback for each message of a stream
+	conn      *subConn
+	deadline  sim.Timer
+	retry     sim.Timer
+	began     sim.Time
 }
 
 // Start is the callback form of Do. It calls done once in the scope of the client's process, never before Start
 // returns. Calling cancel abandons the request, and done is then not called.
-func (c *Client) Start(request any, within time.Duration, done func(response any, err error)) (cancel func()) {
-	x := &call{client: c, frame: c.frame(request), done: done}
-	x.begin(within)
-	return x.giveUp
+func (c *Client) Start(request any, timeout time.Duration, done func(response any, err error)) (cancel func()) {
+	x := &clientCall{client: c, frame: c.newFrame(request), done: done}
+	x.begin(timeout)
+	return x.cancel
 }
 
-func (c *Client) frame(request any) clientRequest {
+func (c *Client) newFrame(request any) clientRequest {
 	c.lastID++
 	return clientRequest{c.lastID, request}
 }
 
-func (x *call) begin(within time.Duration) {
+func (x *clientCall) begin(timeout time.Duration) {
 	x.began = x.client.now()
-	if within >= 0 {
-		x.deadline = x.client.scope().AfterRun(within, "etcd client deadline", x)
+	if timeout >= 0 {
+		x.deadline = x.client.scope().AfterRun(timeout, "etcd client deadline", x)
 	}
 	x.try()
 }
 
 // Run fails the call when its deadline expires.
-func (x *call) Run() {
-	x.client.process.Kernel().Because(x.silence())
-	if x.on != nil {
-		x.tell(ErrDeadline)
-	} else if slices.Contains(x.client.picking, x) {
-		x.tell(&Error{DeadlineExceeded, x.client.whyNotConnected(), false})
+func (x *clientCall) Run() {
+	x.client.process.Kernel().Because(x.silenceCause())
+	if x.conn != nil {
+		x.reportFailure(ErrDeadline)
+	} else if slices.Contains(x.client.waitingCalls, x) {
+		x.reportFailure(&Error{DeadlineExceeded, x.client.notConnectedMessage(), false})
 	}
-	x.leave()
+	x.detach()
 	x.finish(nil, sim.ErrTimeout)
 }
 
-func (x *call) giveUp() {
-	if x.over {
+func (x *clientCall) cancel() {
+	if x.finished {
 		return
 	}
-	x.leave()
-	x.over, x.done, x.message = true, nil, nil
+	x.detach()
+	x.finished, x.done, x.onMessage = true, nil, nil
 	x.deadline.Stop()
 }
 
 // detach stops the call's retry timer and removes it from its connection or from the wait list.
-func (x *call) leave() {
+func (x *clientCall) detach() {
 	x.retry.Stop()
-	if x.on != nil {
-		on := x.on
-		x.on = nil
-		on.forget(x)
+	if x.conn != nil {
+		on := x.conn
+		x.conn = nil
+		on.cancelCall(x)
 	}
-	if i := slices.Index(x.client.picking, x); i >= 0 {
-		x.client.picking = slices.Delete(x.client.picking, i, i+1)
+	if i := slices.Index(x.client.waitingCalls, x); i >= 0 {
+		x.client.waitingCalls = slices.Delete(x.client.waitingCalls, i, i+1)
 	}
 }
 
-func (x *call) finish(response any, err error) {
-	if x.over {
+func (x *clientCall) finish(response any, err error) {
+	if x.finished {
 		return
 	}
 	done := x.done
-	x.over, x.done, x.message = true, nil, nil
+	x.finished, x.done, x.onMessage = true, nil, nil
 	x.deadline.Stop()
 	if done == nil {
-		x.answer.Hand(response, err)
+		x.result.ResolveInline(response, err)
 		return
 	}
 	done(response, err)
@@ -219,7 +219,7 @@ func (x *call) finish(response any, err error) {
 
 // try sends the call on the next ready connection, or waits for one. clientv3 uses WaitForReady, so a request whose
 // members are all unreachable fails only at its deadline (client/v3/options.go).
-func (x *call) try() {
+func (x *clientCall) try() {
 	c := x.client
 	if c.closed {
 		c.scope().After(0, "closed", func() { x.finish(nil, ErrCanceled) })
@@ -230,22 +230,22 @@ func (x *call) try() {
 		sc.send(x)
 		return
 	}
-	c.picking = append(c.picking, x)
+	c.waitingCalls = append(c.waitingCalls, x)
 }
 
 func (c *Client) pick() *subConn {
 	for range c.conns {
-		sc := c.conns[c.turn%len(c.conns)]
-		c.turn++
-		if sc.state == ready {
+		sc := c.conns[c.nextEndpoint%len(c.conns)]
+		c.nextEndpoint++
+		if sc.state == connReady {
 			return sc
 		}
 	}
 	return nil
 }
 
-// AdvanceRoundRobin advances the client's choice of endpoint as if n more requests had been sent.
-func (c *Client) Turn(n int) { c.turn += n }
+// Turn advances the client's choice of endpoint as if n more requests had been sent.
+func (c *Client) Turn(n int) { c.nextEndpoint += n }
 
 // stateChanged resumes the calls and watches that were waiting for a connection.
 func (c *Client) stateChanged() {
@@ -261,10 +261,10 @@ func (c *Client) stateChanged() {
 		fn()
 	}
 	c.resumeWatches()
-	picking := c.picking
-	c.picking = nil
+	picking := c.waitingCalls
+	c.waitingCalls = nil
 	for _, x := range picking {
-		if x.over {
+		if x.finished {
 			continue
 		}
 		x.attempts--
@@ -273,55 +273,55 @@ func (c *Client) stateChanged() {
 }
 
 // onResponse handles a response or stream message from the member.
-func (x *call) received(m *serverAnswer) {
+func (x *clientCall) onResponse(m *serverResponse) {
 	switch {
 	case m.more:
-		if x.message != nil {
-			x.message(m.response)
+		if x.onMessage != nil {
+			x.onMessage(m.response)
 		}
 	case m.err != nil:
-		x.failed(m.err)
+		x.onFailure(m.err)
 	default:
-		x.on = nil
+		x.conn = nil
 		x.finish(m.response, nil)
 	}
 }
 
 // onFailure retries or fails the call. Server-side deadline and cancellation errors are always retried. Unavailable
 // errors are retried only for repeatable requests, because a write may already have been applied.
-func (x *call) failed(err error) {
-	x.tell(err)
-	x.on = nil
-	if x.over {
+func (x *clientCall) onFailure(err error) {
+	x.reportFailure(err)
+	x.conn = nil
+	if x.finished {
 		return
 	}
 	code := CodeOf(err)
 	again := code == DeadlineExceeded || code == Canceled ||
-		code == Unavailable && repeatable(x.frame.request) ||
+		code == Unavailable && isRepeatable(x.frame.request) ||
 		err == ErrNotSupportedForLearner && len(x.client.conns) > 1
 	if x.stream || !again || x.attempts >= maxAttempts {
 		x.finish(nil, err)
 		return
 	}
-	x.retry = x.client.scope().After(x.wait(), "etcd client retry", x.try)
+	x.retry = x.client.scope().After(x.retryDelay(), "etcd client retry", x.try)
 }
 
 // reportFailure passes a failed attempt to the configured callback. Streams are neither retried nor reported.
-func (x *call) tell(err error) {
-	failed := x.client.config.Failed
-	if failed == nil || x.over || x.stream {
+func (x *clientCall) reportFailure(err error) {
+	failed := x.client.config.OnAttemptFailed
+	if failed == nil || x.finished || x.stream {
 		return
 	}
 	a := Attempt{Request: x.frame.request, Number: x.attempts - 1, Err: err}
-	if x.on != nil {
-		a.Member = x.on.endpoint
+	if x.conn != nil {
+		a.Member = x.conn.endpoint
 	}
 	failed(a)
 }
 
 // notConnectedMessage returns gRPC's error text for a request that timed out while waiting for a connection (grpc
 // picker_wrapper.go, v1.7x).
-func (c *Client) whyNotConnected() string {
+func (c *Client) notConnectedMessage() string {
 	for _, sc := range c.conns {
 		if sc.err != nil {
 			return "latest balancer error: connection error: desc = " + strconv.Quote(sc.err.Error())
@@ -332,7 +332,7 @@ func (c *Client) whyNotConnected() string {
 
 // retryDelay returns the delay before the next attempt: none until a quorum of endpoints has been tried, and then about
 // 25 ms (roundRobinQuorumBackoff).
-func (x *call) wait() time.Duration {
+func (x *clientCall) retryDelay() time.Duration {
 	quorum := len(x.client.conns)/2 + 1
 	if x.attempts%quorum != 0 {
 		return 0
@@ -346,7 +346,7 @@ func jittered(d time.Duration, perMille int64, r *sim.Stream) time.Duration {
 }
 
 // isRepeatable reports whether a request is safe to retry (client/v3/retry.go).
-func repeatable(request any) bool {
+func isRepeatable(request any) bool {
 	switch request.(type) {
 	case *RangeRequest, *LeaseTimeToLiveRequest, *LeaseLeasesRequest, *LeaseGrantRequest, *LeaseRevokeRequest,
 		*LeaseKeepAliveRequest, *MemberListRequest, *StatusRequest, *HashKVRequest, *SnapshotRequest, *MoveLeaderRequest,

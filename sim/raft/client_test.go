@@ -11,8 +11,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-func TestWatchGoesOnAfterItsMemberWasRestarted(t *testing.T) {
-	g := newGroup(t, 11, 3)
+func TestWatchResumesAfterMemberRestart(t *testing.T) {
+	g := newTestCluster(t, 11, 3)
 	g.run(5 * time.Second)
 	f := (g.leader() + 1) % 3
 	w := g.client(g.machines[f].Name)
@@ -35,7 +35,7 @@ func TestWatchGoesOnAfterItsMemberWasRestarted(t *testing.T) {
 	g.run(time.Second)
 	require.NoError(t, g.put(c, "a2", "2"))
 	require.NoError(t, g.put(c, "x", "2"))
-	_, err := g.ask(c, &DeleteRangeRequest{Key: []byte("a1")}, time.Second)
+	_, err := g.do(c, &DeleteRangeRequest{Key: []byte("a1")}, time.Second)
 	require.NoError(t, err)
 	g.restart(f)
 	g.run(10 * time.Second)
@@ -46,19 +46,19 @@ func TestWatchGoesOnAfterItsMemberWasRestarted(t *testing.T) {
 }
 
 func TestWatchOfCompactedRevisionsIsCanceled(t *testing.T) {
-	g := newGroup(t, 12, 1)
+	g := newTestCluster(t, 12, 1)
 	g.run(5 * time.Second)
 	c := g.client("m1")
 	for range 5 {
 		require.NoError(t, g.put(c, "a", "1"))
 	}
-	_, err := g.ask(c, &CompactionRequest{Revision: 4}, time.Second)
+	_, err := g.do(c, &CompactionRequest{Revision: 4}, time.Second)
 	require.NoError(t, err)
-	_, err = g.ask(c, &CompactionRequest{Revision: 4}, time.Second)
+	_, err = g.do(c, &CompactionRequest{Revision: 4}, time.Second)
 	assert.Equal(t, error(ErrCompacted), err)
-	_, err = g.ask(c, &RangeRequest{Key: []byte("a"), Revision: 3}, time.Second)
+	_, err = g.do(c, &RangeRequest{Key: []byte("a"), Revision: 3}, time.Second)
 	assert.EqualError(t, err, "etcdserver: mvcc: required revision has been compacted")
-	_, err = g.ask(c, &RangeRequest{Key: []byte("a"), Revision: 99}, time.Second)
+	_, err = g.do(c, &RangeRequest{Key: []byte("a"), Revision: 99}, time.Second)
 	assert.EqualError(t, err, "etcdserver: mvcc: required revision is a future revision")
 	var last *WatchResponse
 	c.Watch(&WatchRequest{Key: []byte("a"), StartRevision: 2}, func(r *WatchResponse) { last = r })
@@ -72,7 +72,7 @@ func TestWatchOfCompactedRevisionsIsCanceled(t *testing.T) {
 // gRPC redials an endpoint that refuses connections at about 0, 1, 2.7, 5, 9, 16, 27 and 43 s, with 20% jitter on each
 // wait.
 func TestDialsBackOffAsGrpcDoes(t *testing.T) {
-	g := newGroup(t, 13, 1)
+	g := newTestCluster(t, 13, 1)
 	g.run(3 * time.Second)
 	g.members[0].Signal(hardware.SIGKILL)
 	g.run(time.Second)
@@ -95,7 +95,7 @@ func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 		}
 	}
 	assert.GreaterOrEqual(t, len(at), 7)
-	_, err := g.ask(c, &PutRequest{Key: []byte("a")}, 5*time.Second)
+	_, err := g.do(c, &PutRequest{Key: []byte("a")}, 5*time.Second)
 	assert.EqualError(t, err, "context deadline exceeded") // the request waits for a connection
 }
 
@@ -103,7 +103,7 @@ func TestDialsBackOffAsGrpcDoes(t *testing.T) {
 // is not retried. A write sent while there is no leader fails with a deadline error and is retried until the caller's
 // own timeout.
 func TestWritesWithoutQuorum(t *testing.T) {
-	g := newGroup(t, 14, 3)
+	g := newTestCluster(t, 14, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
 	c := g.client(g.machines[l].Name)
@@ -114,17 +114,17 @@ func TestWritesWithoutQuorum(t *testing.T) {
 		}
 	}
 	start := g.k.Now()
-	_, err := g.ask(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
+	_, err := g.do(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
 	assert.EqualError(t, err, "etcdserver: request timed out")
 	assert.InDelta(t, 7, g.k.Now().Sub(start).Seconds(), 0.1)
 	start = g.k.Now()
-	_, err = g.ask(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
+	_, err = g.do(c, &PutRequest{Key: []byte("a")}, 60*time.Second)
 	assert.EqualError(t, err, "context deadline exceeded")
 	assert.InDelta(t, 60, g.k.Now().Sub(start).Seconds(), 0.1)
 }
 
 func TestNoSpaceIsRaisedForTheWholeClusterAndStaysUntilDisarmed(t *testing.T) {
-	g := newGroup(t, 15, 3, "--quota-backend-bytes=200000")
+	g := newTestCluster(t, 15, 3, "--quota-backend-bytes=200000")
 	g.run(5 * time.Second)
 	c := g.client("m1", "m2", "m3")
 	g.run(time.Second)
@@ -135,26 +135,26 @@ func TestNoSpaceIsRaisedForTheWholeClusterAndStaysUntilDisarmed(t *testing.T) {
 	assert.EqualError(t, err, "etcdserver: mvcc: database space exceeded")
 	g.run(time.Second)
 	assert.EqualError(t, g.put(c, "b", ""), "etcdserver: mvcc: database space exceeded")
-	_, err = g.ask(c, &DeleteRangeRequest{Key: []byte("nothing")}, time.Second)
+	_, err = g.do(c, &DeleteRangeRequest{Key: []byte("nothing")}, time.Second)
 	require.NoError(t, err)
-	r, err := g.ask(c, &StatusRequest{}, time.Second)
+	r, err := g.do(c, &StatusRequest{}, time.Second)
 	require.NoError(t, err)
 	assert.Contains(t, r.(*StatusResponse).Errors[0], "alarm:NOSPACE")
-	_, err = g.ask(c, &CompactionRequest{Revision: g.server(0).Revision()}, time.Second)
+	_, err = g.do(c, &CompactionRequest{Revision: g.server(0).Revision()}, time.Second)
 	require.NoError(t, err)
 	for i := range 3 {
 		one := g.client(g.machines[i].Name)
-		_, err = g.ask(one, &DefragmentRequest{}, time.Minute)
+		_, err = g.do(one, &DefragmentRequest{}, time.Minute)
 		require.NoError(t, err)
 	}
 	assert.Error(t, g.put(c, "b", ""), "the alarm stays")
-	_, err = g.ask(c, &AlarmRequest{Action: AlarmDeactivate, Alarm: AlarmNoSpace}, time.Second)
+	_, err = g.do(c, &AlarmRequest{Action: AlarmDeactivate, Alarm: AlarmNoSpace}, time.Second)
 	require.NoError(t, err)
 	assert.NoError(t, g.put(c, "b", ""))
 }
 
 func TestATransactionSucceedsOnlyIfAllItsComparisonsHold(t *testing.T) {
-	g := newGroup(t, 1, 1)
+	g := newTestCluster(t, 1, 1)
 	g.run(5 * time.Second)
 	c := g.client("m1")
 	require.NoError(t, g.put(c, "there", "v"))
@@ -169,29 +169,29 @@ func TestATransactionSucceedsOnlyIfAllItsComparisonsHold(t *testing.T) {
 		{[]Compare{missing("a"), missing("there")}, false},
 		{[]Compare{missing("there"), missing("a")}, false},
 	} {
-		r, err := g.ask(c, &TxnRequest{Compare: test.compare,
+		r, err := g.do(c, &TxnRequest{Compare: test.compare,
 			Success: []RequestOp{{Put: &PutRequest{Key: []byte("done")}}}}, time.Second)
 		require.NoError(t, err)
 		assert.Equal(t, test.holds, r.(*TxnResponse).Succeeded, "%s", test.compare)
 		assert.Equal(t, test.holds, g.server(0).Store().Get([]byte("done")) != nil)
-		_, err = g.ask(c, &DeleteRangeRequest{Key: []byte("done")}, time.Second)
+		_, err = g.do(c, &DeleteRangeRequest{Key: []byte("done")}, time.Second)
 		require.NoError(t, err)
 	}
 }
 
 func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
-	g := newGroup(t, 16, 3)
+	g := newTestCluster(t, 16, 3)
 	g.run(5 * time.Second)
 	c := g.client(g.machines[(g.leader()+1)%3].Name) // a follower forwards renewals to the leader
 	g.run(time.Second)
-	r, err := g.ask(c, &LeaseGrantRequest{TTL: 5}, time.Second)
+	r, err := g.do(c, &LeaseGrantRequest{TTL: 5}, time.Second)
 	require.NoError(t, err)
 	id := r.(*LeaseGrantResponse).ID
-	_, err = g.ask(c, &PutRequest{Key: []byte("a"), Value: []byte("1"), Lease: id}, time.Second)
+	_, err = g.do(c, &PutRequest{Key: []byte("a"), Value: []byte("1"), Lease: id}, time.Second)
 	require.NoError(t, err)
 	for range 4 {
 		g.run(3 * time.Second)
-		k, err := g.ask(c, &LeaseKeepAliveRequest{ID: id}, time.Second)
+		k, err := g.do(c, &LeaseKeepAliveRequest{ID: id}, time.Second)
 		require.NoError(t, err)
 		assert.EqualValues(t, 5, k.(*LeaseKeepAliveResponse).TTL)
 	}
@@ -202,17 +202,17 @@ func TestLeasesExpireAndAreKeptAlive(t *testing.T) {
 	v, err = g.get(c, "a")
 	require.NoError(t, err)
 	assert.Empty(t, v)
-	_, err = g.ask(c, &PutRequest{Key: []byte("a"), Lease: id}, time.Second)
+	_, err = g.do(c, &PutRequest{Key: []byte("a"), Lease: id}, time.Second)
 	assert.Equal(t, error(ErrLeaseNotFound), err)
 }
 
 // Clusters of 1 to 7 members tolerate 0, 0, 1, 1, 2, 2 and 3 failed members.
-func TestAMinorityMayDie(t *testing.T) {
+func TestClusterToleratesMinorityFailure(t *testing.T) {
 	for n, survives := range []int{0, 0, 0, 1, 1, 2, 2, 3} {
 		if n == 0 {
 			continue
 		}
-		g := newGroup(t, uint64(20+n), n)
+		g := newTestCluster(t, uint64(20+n), n)
 		g.run(5 * time.Second)
 		dead := 0
 		for dead < n {
@@ -232,11 +232,11 @@ func TestAMinorityMayDie(t *testing.T) {
 }
 
 func TestHealthEndpoints(t *testing.T) {
-	g := newGroup(t, 30, 3)
+	g := newTestCluster(t, 30, 3)
 	g.run(5 * time.Second)
 	c := g.client("m1")
 	get := func(path string) string {
-		r, err := g.ask(c, &HealthRequest{path}, 20*time.Second)
+		r, err := g.do(c, &HealthRequest{path}, 20*time.Second)
 		require.NoError(t, err)
 		return fmt.Sprint(r.(*HealthResponse).Code, " ", r.(*HealthResponse).Body)
 	}
@@ -254,15 +254,15 @@ func TestHealthEndpoints(t *testing.T) {
 
 // Requests to a member that has lost power hang until the client's TCP user timeout closes the connection, 10 s after
 // the first of them. Requests to a hung member wait until a keepalive ping fails, after 40 s.
-func TestSilentMembersAreGivenUpByTheKernelAndHangingOnesByAPing(t *testing.T) {
+func TestDeadMemberIsDetectedByTCPAndHungMemberByPing(t *testing.T) {
 	for name, c := range map[string]struct { // any order: the test cases are independent
-		inject func(g *group, member int)
+		inject func(g *testCluster, member int)
 		least  time.Duration
 	}{
-		"power": {func(g *group, i int) { g.machines[i].PowerOff() }, 10 * time.Second},
-		"hangs": {func(g *group, i int) { g.members[i].Signal(hardware.SIGSTOP) }, 40 * time.Second},
+		"power": {func(g *testCluster, i int) { g.machines[i].PowerOff() }, 10 * time.Second},
+		"hangs": {func(g *testCluster, i int) { g.members[i].Signal(hardware.SIGSTOP) }, 40 * time.Second},
 	} {
-		g := newGroup(t, 31, 3)
+		g := newTestCluster(t, 31, 3)
 		g.run(5 * time.Second)
 		client := g.client("m1", "m2", "m3")
 		g.run(time.Second)
@@ -284,8 +284,8 @@ func TestSilentMembersAreGivenUpByTheKernelAndHangingOnesByAPing(t *testing.T) {
 }
 
 // Pings on a healthy connection are skipped. When the member hangs, they must resume on their original schedule.
-func TestPingsKeepTheirRhythmThroughALongSilence(t *testing.T) {
-	g := newGroup(t, 31, 1)
+func TestElidedPingsKeepTheirSchedule(t *testing.T) {
+	g := newTestCluster(t, 31, 1)
 	g.run(5 * time.Second)
 	client := g.client("m1")
 	g.run(7 * time.Second)

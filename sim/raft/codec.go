@@ -36,9 +36,9 @@ type memberAttributes struct {
 type clusterVersionSet struct{ Version string }
 
 type encoder struct {
-	b     []byte
-	last  []byte // the most recently written key
-	saved int    // bytes omitted because a key repeated the previous one
+	b            []byte
+	lastKey      []byte // the most recently written key
+	omittedBytes int    // bytes omitted because a key repeated the previous one
 }
 
 func (e *encoder) uint(n uint64)  { e.b = binary.AppendUvarint(e.b, n) }
@@ -49,13 +49,13 @@ func (e *encoder) bytes(b []byte) { e.b = append(binary.AppendUvarint(e.b, uint6
 // key writes a key, or an empty marker if it repeats the previous key; real keys are never empty. Kubernetes
 // transactions compare, put and read the same key, and the entry stays in memory as long as the value does.
 func (e *encoder) key(k []byte) {
-	if len(k) > 0 && bytes.Equal(k, e.last) {
+	if len(k) > 0 && bytes.Equal(k, e.lastKey) {
 		e.byte(0)
-		e.saved += len(k)
+		e.omittedBytes += len(k)
 		return
 	}
 	e.bytes(k)
-	e.last = k
+	e.lastKey = k
 }
 
 func (e *encoder) bool(v bool) {
@@ -107,7 +107,7 @@ func encodeProposal(b []byte, id uint64, request any) (data []byte, size int) {
 		e.head(proposeClusterVersion, id)
 		e.bytes([]byte(r.Version))
 	}
-	return e.b, len(e.b) + e.saved
+	return e.b, len(e.b) + e.omittedBytes
 }
 
 func (e *encoder) head(kind proposalKind, id uint64) {
@@ -185,8 +185,8 @@ func (e *encoder) ops(ops []RequestOp) {
 }
 
 type decoder struct {
-	b    []byte
-	last []byte // the most recently read key
+	b       []byte
+	lastKey []byte // the most recently read key
 }
 
 func (d *decoder) uint() uint64 {
@@ -219,9 +219,9 @@ func (d *decoder) bytes() []byte {
 
 func (d *decoder) key() []byte {
 	if b := d.bytes(); len(b) > 0 {
-		d.last = b
+		d.lastKey = b
 	}
-	return d.last
+	return d.lastKey
 }
 
 // decodeProposal is the inverse of encodeProposal.
@@ -337,7 +337,7 @@ func (d *decoder) ops(one *[1]RequestOp, memory *simpleTxn) []RequestOp {
 
 // entryCache decodes each raft entry once for all members, which share the entry's bytes. It holds no member state:
 // results depend only on the bytes.
-type entries struct{ recent [recentEntries]decodedEntry }
+type entryCache struct{ recent [entryCacheSize]decodedEntry }
 
 // decodedEntry is a cached decoding. It retains data, so that no other entry can reuse the same address.
 type decodedEntry struct {
@@ -349,18 +349,18 @@ type decodedEntry struct {
 
 // entryCacheSize is the number of decoded entries kept. A heuristic: members apply an entry within milliseconds of each
 // other.
-const recentEntries = 1 << 7
+const entryCacheSize = 1 << 7
 
-type entriesKey struct{}
+type entryCacheKey struct{}
 
-func entriesOf(k *sim.Kernel) *entries {
-	return k.Memo(entriesKey{}, func() any { return new(entries) }).(*entries)
+func entryCacheOf(k *sim.Kernel) *entryCache {
+	return k.Memo(entryCacheKey{}, func() any { return new(entryCache) }).(*entryCache)
 }
 
 // decode returns the request in a non-empty entry. The request is shared, so it must not be modified or retained after
 // it has been applied.
-func (m *entries) decode(index uint64, data []byte) (id uint64, request any) {
-	e := &m.recent[index%recentEntries]
+func (m *entryCache) decode(index uint64, data []byte) (id uint64, request any) {
+	e := &m.recent[index%entryCacheSize]
 	if len(e.data) != len(data) || &e.data[0] != &data[0] {
 		e.memory = simpleTxn{}
 		e.id, e.request = decodeProposal(data, &e.memory)

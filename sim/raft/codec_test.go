@@ -7,7 +7,7 @@ import (
 )
 
 // Proposals survive encoding and decoding, whether their keys repeat, differ or appear in nested transactions.
-func TestWhatIsProposedComesBackFromItsEntry(t *testing.T) {
+func TestProposalRoundTrip(t *testing.T) {
 	a, b, end := []byte("/registry/a"), []byte("/registry/b"), []byte("/registry/c")
 	get := func(key []byte) RequestOp { return RequestOp{Range: &RangeRequest{Key: key, RangeEnd: end, Limit: 3}} }
 	one := func(key []byte) RequestOp { return RequestOp{Range: &RangeRequest{Key: key}} }

@@ -156,7 +156,7 @@ func (l *liveDatabase) Now() hardware.Content {
 func (l *liveDatabase) Size() int64 { return l.Now().Size() }
 
 // saveDatabase writes db to the member's database file. It returns an error if the disk is full.
-func (s *Server) save(db *Database) error {
+func (s *Server) saveDatabase(db *Database) error {
 	return s.process.Machine().Disk().Write(s.config.dbPath(), &liveDatabase{s, db})
 }
 
@@ -174,18 +174,18 @@ func (s *Server) openFiles(db *Database) {
 const maxSnapshots = 5
 
 // placeholderFile is file content that has only a size.
-type sized int64
+type placeholderFile int64
 
 // Size implements hardware.Content.
-func (n sized) Size() int64 { return int64(n) }
+func (n placeholderFile) Size() int64 { return int64(n) }
 
 // writeSnapFile writes the .snap file that marks a snapshot's position, and removes the oldest such files.
-func (s *Server) noteSnapshot(db *Database) {
+func (s *Server) writeSnapFile(db *Database) {
 	disk, dir := s.process.Machine().Disk(), path.Dir(s.config.dbPath())
 	// An estimate of the size of the nearly empty v2 store; not measured. Nothing reads the file, so a full disk is
 	// ignored.
 	const size = 8 << 10
-	_ = disk.WriteSync(fmt.Sprintf("%s/%016x-%016x.snap", dir, db.term, db.index), sized(size))
+	_ = disk.WriteSync(fmt.Sprintf("%s/%016x-%016x.snap", dir, db.term, db.index), placeholderFile(size))
 	marks := slices.DeleteFunc(disk.List(dir), func(name string) bool {
 		return !strings.HasSuffix(name, ".snap")
 	})

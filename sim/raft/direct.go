@@ -7,15 +7,15 @@ import (
 
 // DirectConn is a connection to a single member, without clientv3's retries and load balancing. It is used for real
 // clients, which do those themselves.
-type Direct struct {
-	conn     *hardware.Conn
-	ready    func()
-	ended    func(error)
-	member   *settings // the member's settings frame; nil until it is serving
-	told     Metadata
-	lastID   uint64
-	calls    map[uint64]Listener
-	draining bool
+type DirectConn struct {
+	conn         *hardware.Conn
+	onReady      func()
+	onClose      func(error)
+	member       *settingsFrame // the member's settings frame; nil until it is serving
+	sentMetadata Metadata
+	lastID       uint64
+	calls        map[uint64]ResponseFunc
+	draining     bool
 }
 
 // Metadata is the gRPC metadata that a client sends with a request.
@@ -25,7 +25,7 @@ type Metadata struct {
 
 // ResponseFunc is called for each message of a stream with more set to true, and then with the final response. It must
 // not retain stream messages.
-type Listener func(response any, err error, more bool)
+type ResponseFunc func(response any, err error, more bool)
 
 // StreamRequest opens a gRPC stream; the client sends the stream's messages as separate requests. The member responds
 // only to end the stream, either because it is a learner or because the client requires a leader and there is none.
@@ -42,28 +42,30 @@ type WatchStateResponse struct {
 
 // NewDirectConn takes over a connection to a member's client port. It calls ready when the member starts serving; no
 // method may be called before that. It calls ended when the connection ends.
-func NewDirect(conn *hardware.Conn, ready func(), ended func(error)) *Direct {
-	d := &Direct{conn: conn, ready: ready, ended: ended, calls: map[uint64]Listener{}}
+func NewDirectConn(conn *hardware.Conn, ready func(), ended func(error)) *DirectConn {
+	d := &DirectConn{conn: conn, onReady: ready, onClose: ended, calls: map[uint64]ResponseFunc{}}
 	conn.OnClose(ended)
 	conn.OnMessage(d.receive)
 	return d
 }
 
 // HasMinorVersion reports whether the member's etcd version is 3.minor or later.
-func (d *Direct) Since(minor int) bool { return atLeast(d.member.version, minor, 0) }
+func (d *DirectConn) HasMinorVersion(minor int) bool {
+	return versionAtLeast(d.member.version, minor, 0)
+}
 
 // MaxMessageBytes returns the size of the largest gRPC message that the member accepts
 // (config.MaxRequestBytesWithOverhead).
-func (d *Direct) MaxMessageBytes() int { return d.member.maxRequestBytes + 512<<10 }
+func (d *DirectConn) MaxMessageBytes() int { return d.member.maxRequestBytes + 512<<10 }
 
 // Draining reports whether the member is shutting down and accepts no new calls on this connection.
-func (d *Direct) Draining() bool { return d.draining }
+func (d *DirectConn) Draining() bool { return d.draining }
 
 // Start sends a request and returns its ID.
-func (d *Direct) Start(with Metadata, request any, listener Listener) uint64 {
-	if with != d.told {
-		d.told = with
-		d.conn.Send(with)
+func (d *DirectConn) Start(metadata Metadata, request any, listener ResponseFunc) uint64 {
+	if metadata != d.sentMetadata {
+		d.sentMetadata = metadata
+		d.conn.Send(metadata)
 	}
 	d.lastID++
 	d.calls[d.lastID] = listener
@@ -72,7 +74,7 @@ func (d *Direct) Start(with Metadata, request any, listener Listener) uint64 {
 }
 
 // Cancel cancels a request unless it has already completed.
-func (d *Direct) Cancel(number uint64) {
+func (d *DirectConn) Cancel(number uint64) {
 	if d.calls[number] != nil {
 		delete(d.calls, number)
 		d.conn.Send(&clientCancel{number})
@@ -80,31 +82,31 @@ func (d *Direct) Cancel(number uint64) {
 }
 
 // Do sends a request and waits for the response. The request is canceled if the process is unwound.
-func (d *Direct) Do(p *sim.Proc, with Metadata, request any) (any, error) {
+func (d *DirectConn) Do(p *sim.Proc, metadata Metadata, request any) (any, error) {
 	answer := sim.NewFuture[any]()
-	defer d.Cancel(d.Start(with, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
+	defer d.Cancel(d.Start(metadata, request, func(response any, err error, _ bool) { answer.Resolve(response, err) }))
 	return answer.Await(p, sim.Forever)
 }
 
-func (d *Direct) receive(msg any) {
+func (d *DirectConn) receive(msg any) {
 	switch m := msg.(type) {
-	case *settings:
+	case *settingsFrame:
 		d.member = m
-		d.ready()
+		d.onReady()
 	case *notGRPC:
 		d.conn.Close()
-		d.ended(hardware.ErrReset)
+		d.onClose(hardware.ErrReset)
 	case *goAway:
 		d.draining = true
-	case *serverAnswer:
+	case *serverResponse:
 		if listener := d.calls[m.id]; listener != nil {
 			if !m.more {
 				delete(d.calls, m.id)
 			}
 			listener(m.response, m.err, m.more)
 		}
-		if m.of != nil {
-			m.of.taken()
+		if m.owner != nil {
+			m.owner.recycle()
 		}
 	}
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // stepUntil runs the simulation one event at a time until cond is true.
-func (g *group) until(what string, holds func() bool) {
+func (g *testCluster) stepUntil(what string, cond func() bool) {
 	g.t.Helper()
-	for limit := g.k.Now().Add(time.Minute); !holds(); {
+	for limit := g.k.Now().Add(time.Minute); !cond(); {
 		require.Less(g.t, g.k.Now(), limit, what)
 		_, err := g.k.Step()
 		require.NoError(g.t, err)
@@ -21,54 +21,54 @@ func (g *group) until(what string, holds func() bool) {
 }
 
 // powerOnMember powers a member's machine back on and waits for the member to start.
-func (g *group) back(i int) {
+func (g *testCluster) powerOnMember(i int) {
 	g.t.Helper()
 	g.machines[i].PowerOn()
 	g.run(10 * time.Millisecond)
 	g.restart(i)
-	g.until("a member that starts", func() bool { return g.server(i) != nil && g.server(i).node != nil })
+	g.stepUntil("a member that starts", func() bool { return g.server(i) != nil && g.server(i).node != nil })
 }
 
 // requestVote sends the voter a vote request from the candidate. The request is marked as a leadership transfer, so the
 // voter responds even while it has a leader.
-func (g *group) askVote(voter, candidate int, term uint64) {
+func (g *testCluster) requestVote(voter, candidate int, term uint64) {
 	s := g.server(voter)
-	last, err := s.raftLog.Term(s.raftLog.last())
+	last, err := s.raftLog.Term(s.raftLog.lastIndex())
 	require.NoError(g.t, err)
 	from := memberID([]string{"https://" + g.machines[candidate].Name + ":2380"}, "etcd-cluster")
-	s.step(&pb.Message{Type: pb.MsgVote.Enum(), From: &from, To: new(s.id), Term: &term, Index: new(s.raftLog.last()),
+	s.step(&pb.Message{Type: pb.MsgVote.Enum(), From: &from, To: new(s.id), Term: &term, Index: new(s.raftLog.lastIndex()),
 		LogTerm: &last, Context: []byte("CampaignTransfer")})
 }
 
 // A member that forgot its vote could vote twice in one term, allowing two leaders. The vote must therefore be on disk
 // before the candidate receives it.
-func TestAVoteSurvivesAPowerCutAtTheMomentWhenItArrives(t *testing.T) {
-	g := newGroup(t, 1, 3)
+func TestVoteIsDurableBeforeCandidateReceivesIt(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	candidate := g.leader()
 	voter, rival := (candidate+1)%3, (candidate+2)%3
 	asks := g.server(candidate)
 	term := asks.term + 10
-	g.askVote(voter, candidate, term)
-	g.until("a vote that arrives", func() bool { return asks.node.BasicStatus().GetTerm() == term })
+	g.requestVote(voter, candidate, term)
+	g.stepUntil("a vote that arrives", func() bool { return asks.node.BasicStatus().GetTerm() == term })
 	for _, m := range g.machines {
 		m.PowerOff()
 	}
-	g.back(voter)
-	g.askVote(voter, rival, term)
+	g.powerOnMember(voter)
+	g.requestVote(voter, rival, term)
 	g.run(100 * time.Millisecond)
 	state := g.server(voter).node.BasicStatus().HardState
 	require.Equal(t, []uint64{term, asks.id}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
 // WAL records that a snapshot makes obsolete are dropped, but the term and vote must be kept.
-func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
-	g := newGroup(t, 1, 3, "--snapshot-count=20")
+func TestTermAndVoteSurviveWALTruncation(t *testing.T) {
+	g := newTestCluster(t, 1, 3, "--snapshot-count=20")
 	g.run(5 * time.Second)
 	member := (g.leader() + 1) % 3
 	c, s := g.client(g.machines[g.leader()].Name), g.server(member)
-	require.Zero(t, s.snapshotAt)
-	for s.snapshotAt == 0 {
+	require.Zero(t, s.snapshotIndex)
+	for s.snapshotIndex == 0 {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
 	was := s.node.BasicStatus().HardState
@@ -78,14 +78,14 @@ func TestTermAndVoteOutliveTheRecordsThatASnapshotReplaces(t *testing.T) {
 	}
 	g.run(time.Second)
 	g.restart(member)
-	g.until("a member that starts", func() bool { return g.server(member) != nil && g.server(member).node != nil })
+	g.stepUntil("a member that starts", func() bool { return g.server(member) != nil && g.server(member).node != nil })
 	state := g.server(member).node.BasicStatus().HardState
 	require.Equal(t, []uint64{was.GetTerm(), was.GetVote()}, []uint64{state.GetTerm(), state.GetVote()})
 }
 
 // A request is acknowledged while one of three members is still waiting for its disk, and then all machines lose power.
 // The slow member plus either of the other two must still have the acknowledged change.
-func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
+func TestAcknowledgedChangesSurviveTotalPowerLoss(t *testing.T) {
 	for name, c := range map[string]struct { // any order: each test case has its own cluster
 		request any
 		there   func(*Server) bool
@@ -100,22 +100,22 @@ func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
 	} {
 		for _, lost := range []string{"leader", "follower"} {
 			t.Run(name+", without the "+lost, func(t *testing.T) {
-				g := newGroup(t, 1, 3)
+				g := newTestCluster(t, 1, 3)
 				g.run(10 * time.Second)
 				leader := g.leader()
 				follower, slow := (leader+1)%3, (leader+2)%3
 				client := g.client(g.machines[leader].Name)
 				g.run(time.Second)
 				g.machines[slow].Disk().SetSlow(time.Minute, 0)
-				_, err := g.ask(client, c.request, 5*time.Second)
+				_, err := g.do(client, c.request, 5*time.Second)
 				require.NoError(t, err)
 				for _, m := range g.machines {
 					m.PowerOff()
 				}
 				survivor := map[string]int{"leader": follower, "follower": leader}[lost]
 				g.machines[slow].Disk().SetSlow(0, 0)
-				g.back(survivor)
-				g.back(slow)
+				g.powerOnMember(survivor)
+				g.powerOnMember(slow)
 				g.run(10 * time.Second)
 				require.GreaterOrEqual(t, g.leader(), 0)
 				require.True(t, c.there(g.server(survivor)))
@@ -128,13 +128,13 @@ func TestWhatIsAcknowledgedSurvivesAPowerCutOfAllMembers(t *testing.T) {
 // A member that was down when it was removed exits when it restarts, even if the other members have since restarted
 // from a snapshot.
 func TestAMemberStaysRemovedAfterTheOthersWereRestarted(t *testing.T) {
-	g := newGroup(t, 1, 3, "--snapshot-count=20")
+	g := newTestCluster(t, 1, 3, "--snapshot-count=20")
 	g.run(10 * time.Second)
 	leader := g.leader()
 	other, gone := (leader+1)%3, (leader+2)%3
 	c, id := g.client(g.machines[leader].Name), g.server(gone).id
 	g.members[gone].Signal(hardware.SIGKILL)
-	_, err := g.ask(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
+	_, err := g.do(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
 	require.NoError(t, err)
 	for range 50 {
 		require.NoError(t, g.put(c, "k", "v"))
@@ -153,8 +153,8 @@ func TestAMemberStaysRemovedAfterTheOthersWereRestarted(t *testing.T) {
 
 // For a linearizable read, a member must first apply everything up to the leader's commit index. Here the member learns
 // that index while its disk is still syncing the entry.
-func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
-	g := newGroup(t, 1, 3)
+func TestLinearizableReadSeesAllAcknowledgedWrites(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	leader := g.leader()
 	behind := (leader + 1) % 3
@@ -172,27 +172,27 @@ func TestAReadWaitsForEveryWriteThatWasAcknowledgedBefore(t *testing.T) {
 
 // A new leader does not know when leases were last renewed. It resets each to its full TTL plus one election timeout
 // (server/lease/lessor.go Promote), after which they expire.
-func TestANewLeaderGivesLeasesTheirWholeTimeAgain(t *testing.T) {
-	g := newGroup(t, 1, 3)
+func TestNewLeaderResetsLeaseTTLs(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	leader := g.leader()
 	c := g.client(g.names()...)
-	_, err := g.ask(c, &LeaseGrantRequest{ID: 7, TTL: 10}, time.Second)
+	_, err := g.do(c, &LeaseGrantRequest{ID: 7, TTL: 10}, time.Second)
 	require.NoError(t, err)
 	g.run(9 * time.Second)
 	g.members[leader].Signal(hardware.SIGKILL)
-	g.until("another leader", func() bool { return g.leader() >= 0 && g.leader() != leader })
+	g.stepUntil("another leader", func() bool { return g.leader() >= 0 && g.leader() != leader })
 	next, elected := g.server(g.leader()), g.k.Now()
 	g.run(10900 * time.Millisecond)
 	require.NotNil(t, next.store.Lease(7), "its time is 10 s, and 1 s for the election")
-	g.until("the end of the lease", func() bool { return next.store.Lease(7) == nil })
+	g.stepUntil("the end of the lease", func() bool { return next.store.Lease(7) == nil })
 	require.InDelta(t, 11.3, g.k.Now().Sub(elected).Seconds(), 0.4, "leases are looked at every 0.5 s")
 }
 
 // cp does not sync, so a power loss soon afterward leaves empty files. etcd must refuse to start on such a directory
 // rather than bootstrap a new, empty cluster.
-func TestACopyThatAPowerCutHasEmptiedIsNoNewMember(t *testing.T) {
-	g := newGroup(t, 1, 1)
+func TestMemberRefusesDataDirEmptiedByPowerLoss(t *testing.T) {
+	g := newTestCluster(t, 1, 1)
 	g.run(5 * time.Second)
 	m := g.machines[0]
 	g.members[0].Exit(137, "killed")
@@ -205,7 +205,7 @@ func TestACopyThatAPowerCutHasEmptiedIsNoNewMember(t *testing.T) {
 	g.run(10 * time.Millisecond)
 	g.restart(0)
 	why := ""
-	g.members[0].Wait(m.Scope(), func(s hardware.ExitStatus) { why = s.Why })
+	g.members[0].Wait(m.Scope(), func(s hardware.ExitStatus) { why = s.Reason })
 	g.run(time.Second)
 	require.Equal(t, "failed to read WAL, cannot be repaired: wal: snapshot not found", why)
 }

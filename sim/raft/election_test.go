@@ -15,7 +15,7 @@ import (
 // Measurements of etcd 3.6 with three members on one machine, in seconds: from kill -9 of the leader to the first
 // successful write, and from its restart to the first write through it.
 var (
-	measured = samples.Sample{
+	measuredFailovers = samples.Sample{
 		1.244, 1.494, 1.719, 0.913, 1.574, 1.318, 1.149, 1.276, 1.430, 1.550, 1.167, 1.075,
 		0.973, 0.899, 1.099, 1.252, 1.136, 1.092, 1.035, 1.537, 0.983, 0.952, 1.578, 1.226,
 		0.888, 0.994, 1.377, 1.053, 1.358, 1.194, 1.017, 1.194, 1.727, 1.392, 1.026, 1.032,
@@ -30,8 +30,8 @@ var (
 )
 
 // measureElections repeatedly kills the leader and returns how many seconds each election took.
-func elections(t testing.TB, seed uint64, kills int) (took []float64) {
-	g := newGroup(t, seed, 3)
+func measureElections(t testing.TB, seed uint64, kills int) (took []float64) {
+	g := newTestCluster(t, seed, 3)
 	g.run(5 * time.Second)
 	for range kills {
 		g.run(g.k.Rand("test").Between(4*time.Second, 6*time.Second))
@@ -52,44 +52,44 @@ func elections(t testing.TB, seed uint64, kills int) (took []float64) {
 
 func TestElectionsTakeAsLongAsMeasured(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
-		took := samples.Sample(elections(t, seed, 200))
+		took := samples.Sample(measureElections(t, seed, 200))
 		t.Logf("min %.3f p10 %.3f median %.3f p90 %.3f max %.3f; p %.2f", took.Quantile(0), took.Quantile(0.1),
-			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.Same(took, measured))
-		assert.Greater(t, samples.Same(took, measured), 0.05)
+			took.Quantile(0.5), took.Quantile(0.9), took.Quantile(1), samples.TwoSampleKS(took, measuredFailovers))
+		assert.Greater(t, samples.TwoSampleKS(took, measuredFailovers), 0.05)
 	}
 }
 
 // A member campaigns at exactly the time that ElectionDeadline reports.
-func TestAMemberStandsWhenItsTimerSays(t *testing.T) {
-	g := newGroup(t, 1, 3)
+func TestMemberCampaignsAtElectionDeadline(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
 	g.run(10 * time.Second)
 	l := g.leader()
 	follower := g.server((l + 1) % 3)
-	require.Zero(t, follower.Stands(), "it hears the leader")
+	require.Zero(t, follower.ElectionDeadline(), "it hears the leader")
 	killed := g.k.Now()
 	g.members[l].Signal(hardware.SIGKILL)
 	g.members[(l+2)%3].Signal(hardware.SIGKILL)
 	g.run(500 * time.Millisecond)
-	stands := follower.Stands()
-	require.InDelta(t, follower.Patience().Seconds(), stands.Sub(killed).Seconds(), 0.2)
+	stands := follower.ElectionDeadline()
+	require.InDelta(t, follower.ElectionTimeout().Seconds(), stands.Sub(killed).Seconds(), 0.2)
 	g.run(stands.Sub(g.k.Now()) - time.Millisecond)
 	require.Equal(t, "follower", follower.Role())
 	g.run(2 * time.Millisecond)
 	require.Equal(t, "candidate", follower.Role())
-	require.Greater(t, follower.Stands(), stands, "it tries again")
+	require.Greater(t, follower.ElectionDeadline(), stands, "it tries again")
 }
 
 // writeProber sends a write every 10 ms, rotating through the given members with a 150 ms timeout, until one succeeds.
-type prober struct {
-	*group
-	through []*Client
+type writeProber struct {
+	*testCluster
+	clients []*Client
 }
 
-func (p *prober) firstWrite(members ...int) float64 {
+func (p *writeProber) secondsUntilWrite(members ...int) float64 {
 	start, written := p.k.Now(), false
 	for turn := 0; ; turn++ {
 		put := &PutRequest{Key: []byte("k"), Value: []byte("v")}
-		p.through[members[turn%len(members)]].Start(put, 150*time.Millisecond,
+		p.clients[members[turn%len(members)]].Start(put, 150*time.Millisecond,
 			func(_ any, err error) { written = written || err == nil })
 		for next := p.k.Now().Add(10 * time.Millisecond); !written; {
 			if at, more := p.k.NextAt(); !more || at > next {
@@ -108,33 +108,33 @@ func (p *prober) firstWrite(members ...int) float64 {
 // A client reconnects to a restarted member on its next dial, which is the third since the connection was lost, about
 // 2.6 s later.
 func TestLossAndReturnOfALeaderTakeAsLongAsMeasured(t *testing.T) {
-	p := &prober{group: newGroup(t, 1, 3)}
+	p := &writeProber{testCluster: newTestCluster(t, 1, 3)}
 	p.run(5 * time.Second)
 	for _, m := range p.machines {
-		p.through = append(p.through, p.client(m.Name))
+		p.clients = append(p.clients, p.client(m.Name))
 	}
 	var writes, rejoins samples.Sample
 	for range 200 {
 		p.run(p.k.Rand("test").Between(2*time.Second, 3*time.Second))
 		l := p.leader()
 		p.members[l].Signal(hardware.SIGKILL)
-		writes = append(writes, p.firstWrite((l+1)%3, (l+2)%3))
+		writes = append(writes, p.secondsUntilWrite((l+1)%3, (l+2)%3))
 		p.run(200 * time.Millisecond) // an estimate; the recording does not show when the member was restarted
 		p.restart(l)
-		rejoins = append(rejoins, p.firstWrite(l))
+		rejoins = append(rejoins, p.secondsUntilWrite(l))
 	}
-	t.Logf("writes %.2f, rejoins %.2f", samples.Same(writes, measured), samples.Same(rejoins, measuredRejoins))
-	assert.Greater(t, samples.Same(writes, measured), 0.05)
-	assert.Greater(t, samples.Same(rejoins, measuredRejoins), 0.05)
+	t.Logf("writes %.2f, rejoins %.2f", samples.TwoSampleKS(writes, measuredFailovers), samples.TwoSampleKS(rejoins, measuredRejoins))
+	assert.Greater(t, samples.TwoSampleKS(writes, measuredFailovers), 0.05)
+	assert.Greater(t, samples.TwoSampleKS(rejoins, measuredRejoins), 0.05)
 }
 
 // Measured: writes are interrupted for 0.03 to 0.12 s by SIGTERM of the leader, and for 0.02 to 0.09 s by the loss of a
 // follower.
-func TestStoppedLeadersAndLostFollowersAreHardlyNoticed(t *testing.T) {
-	p := &prober{group: newGroup(t, 1, 3)}
+func TestGracefulLeaderStopAndFollowerLossBarelyDelayWrites(t *testing.T) {
+	p := &writeProber{testCluster: newTestCluster(t, 1, 3)}
 	p.run(5 * time.Second)
 	for _, m := range p.machines {
-		p.through = append(p.through, p.client(m.Name))
+		p.clients = append(p.clients, p.client(m.Name))
 	}
 	for round := range 40 {
 		p.run(p.k.Rand("test").Between(2*time.Second, 3*time.Second))
@@ -143,17 +143,17 @@ func TestStoppedLeadersAndLostFollowersAreHardlyNoticed(t *testing.T) {
 			gone, signal = (gone+1)%3, hardware.SIGKILL
 		}
 		p.members[gone].Signal(signal)
-		assert.Less(t, p.firstWrite((gone+1)%3, (gone+2)%3), 0.13)
+		assert.Less(t, p.secondsUntilWrite((gone+1)%3, (gone+2)%3), 0.13)
 		p.run(time.Second)
 		p.restart(gone)
 	}
 }
 
 func TestElectionTimeoutsAreAFunctionOfSeedMemberTermAndState(t *testing.T) {
-	assert.Equal(t, elections(t, 9, 5), elections(t, 9, 5))
+	assert.Equal(t, measureElections(t, 9, 5), measureElections(t, 9, 5))
 	seen := map[int]bool{}
 	for term := range uint64(200) {
-		d := draw(7, term, 0, 10)
+		d := electionJitter(7, term, 0, 10)
 		assert.True(t, d >= 0 && d < 10)
 		seen[d] = true
 	}
@@ -161,8 +161,8 @@ func TestElectionTimeoutsAreAFunctionOfSeedMemberTermAndState(t *testing.T) {
 }
 
 // The trace attributes the election of a new leader to the fault on the old leader's machine.
-func TestElectionsNameWhatHasSilencedTheLeader(t *testing.T) {
-	g := newGroup(t, 50, 3)
+func TestElectionIsAttributedToLeaderFault(t *testing.T) {
+	g := newTestCluster(t, 50, 3)
 	g.run(5 * time.Second)
 	old := g.machines[g.leader()]
 	fault := g.k.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/" + old.Name})
@@ -191,9 +191,9 @@ func TestElectionsNameWhatHasSilencedTheLeader(t *testing.T) {
 
 // Without pre-vote (v3.4), an isolated member increments its term with every failed election and forces the leader to
 // step down when it returns. With pre-vote (v3.5 and later), its return causes no disruption.
-func TestAMemberThatReturnsDisturbsTheLeaderWhereThereIsNoPreVote(t *testing.T) {
+func TestReturningMemberDisruptsLeaderOnlyWithoutPreVote(t *testing.T) {
 	for version, disturbs := range map[string]bool{"3.4.13": true, "3.5.0": false} { // any order: the test cases are independent
-		g := newGroup(t, 1, 3, "--ksim-version="+version)
+		g := newTestCluster(t, 1, 3, "--ksim-version="+version)
 		g.run(5 * time.Second)
 		leader := g.leader()
 		away := (leader + 1) % 3

@@ -38,18 +38,18 @@ type raftFields struct{ raft, randomized, elapsed, term, state, election uintptr
 // one.
 func findRaftFields() (f raftFields) {
 	node := reflect.TypeOf(etcdraft.RawNode{})
-	holder := find(node, "raft", reflect.Pointer)
+	holder := mustFindField(node, "raft", reflect.Pointer)
 	f.raft = holder.Offset
 	inner := holder.Type.Elem()
-	f.randomized = find(inner, "randomizedElectionTimeout", reflect.Int).Offset
-	f.elapsed = find(inner, "electionElapsed", reflect.Int).Offset
-	f.election = find(inner, "electionTimeout", reflect.Int).Offset
-	f.term = find(inner, "Term", reflect.Uint64).Offset
-	f.state = find(inner, "state", reflect.Uint64).Offset
+	f.randomized = mustFindField(inner, "randomizedElectionTimeout", reflect.Int).Offset
+	f.elapsed = mustFindField(inner, "electionElapsed", reflect.Int).Offset
+	f.election = mustFindField(inner, "electionTimeout", reflect.Int).Offset
+	f.term = mustFindField(inner, "Term", reflect.Uint64).Offset
+	f.state = mustFindField(inner, "state", reflect.Uint64).Offset
 	return f
 }
 
-func find(in reflect.Type, name string, kind reflect.Kind) reflect.StructField {
+func mustFindField(in reflect.Type, name string, kind reflect.Kind) reflect.StructField {
 	field, ok := in.FieldByName(name)
 	if !ok || field.Type.Kind() != kind {
 		panic(fmt.Sprintf("raft: field %s of %s is not there or is no %s any more: election timeouts of this version of "+
@@ -72,30 +72,30 @@ func newElectionTimer(node *etcdraft.RawNode, kernel *sim.Kernel, member uint64)
 		kernel:     kernel,
 	}
 	t.last = -1
-	t.fix()
+	t.override()
 	return t
 }
 
 // override overwrites the library's election timeout if it may have been redrawn.
-func (t *electionTimer) fix() {
-	seed := t.kernel.Chance()
+func (t *electionTimer) override() {
+	seed := t.kernel.DrawSeed()
 	if *t.randomized == t.last && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
 		return
 	}
 	t.lastTerm, t.lastState, t.lastSeed = *t.term, *t.state, seed
-	t.last = t.base + draw(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.base)
+	t.last = t.base + electionJitter(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.base)
 	*t.randomized = t.last
 }
 
 // ticksLeft returns the number of ticks until the member campaigns, unless it hears from a leader first.
-func (t *electionTimer) left() int { return *t.randomized - *t.elapsed }
+func (t *electionTimer) ticksLeft() int { return *t.randomized - *t.elapsed }
 
 // skipLeaderTicks accounts for n skipped ticks of a leader whose followers all responded.
-func (t *electionTimer) leaderTicked(n int) { *t.elapsed = (*t.elapsed + n) % t.base }
+func (t *electionTimer) skipLeaderTicks(n int) { *t.elapsed = (*t.elapsed + n) % t.base }
 
 // resetFollowerTicks sets a follower's elapsed ticks to 1 if it has ticked since the last heartbeat, and to 0
 // otherwise.
-func (t *electionTimer) followerTicked(ticked bool) {
+func (t *electionTimer) resetFollowerTicks(ticked bool) {
 	*t.elapsed = 0
 	if ticked {
 		*t.elapsed = 1
@@ -103,7 +103,7 @@ func (t *electionTimer) followerTicked(ticked bool) {
 }
 
 // electionJitter returns a pseudo-random number in [0, n) that depends only on its arguments.
-func draw(salt, term, state uint64, n int) int {
+func electionJitter(salt, term, state uint64, n int) int {
 	var key [24]byte
 	for i := range 8 {
 		key[i], key[8+i], key[16+i] = byte(salt>>(8*i)), byte(term>>(8*i)), byte(state>>(8*i))

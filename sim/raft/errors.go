@@ -99,7 +99,7 @@ var (
 )
 
 // FormatStatus formats an error as gRPC does, including its code. This is the form that clients log.
-func Status(err error) string {
+func FormatStatus(err error) string {
 	if e, ok := err.(*Error); ok {
 		return "rpc error: code = " + string(e.Code) + " desc = " + e.Text
 	}

@@ -46,29 +46,29 @@ type Config struct {
 	TrustedCAFile       string
 	ClientCertAuth      bool
 	Version             string // --ksim-version: the etcd version to simulate; not a real etcd flag
-	unmodelled          []string
+	unmodeledFlags      []string
 }
 
 const (
-	defaultQuota      = 2 << 30 // 2 GiB, as in storage/quota.go, v3.6
-	readIndexRetry    = 500 * time.Millisecond
-	maxApplyGap       = 5000            // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
-	healthInterval    = 5 * time.Second // etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
-	connReadTimeout   = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
-	dialRetry         = 100 * time.Millisecond
-	dialBase          = time.Second            // the peer dial timeout is this plus the election timeout
-	snapshotBandwidth = 100 << 20              // bytes per second; an estimate for a gigabit network, not measured
-	leaseExpireEvery  = 500 * time.Millisecond // the interval of etcd's lessor.runLoop
-	maxNoLeaderCount  = 3                      // etcd's v3rpc.maxNoLeaderCnt
-	maxInflightMsgs   = 512                    // as in etcdserver/raft.go
-	maxSizePerMessage = 1 << 20                // 1 MiB, as in etcdserver/bootstrap.go
-	slowSync          = time.Second            // etcd's wal.warnSyncDuration
-	slowApply         = 100 * time.Millisecond // the default of --warning-apply-duration
-	slowRequest       = 300 * time.Millisecond // the default of --warning-unary-request-duration
-	probeEvery        = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
-	driftEvery        = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
-	minLeaseTTL       = 2                      // in seconds: 1.5 election timeouts, rounded up
-	maxLeaseTTL       = 9000000000
+	defaultQuota         = 2 << 30 // 2 GiB, as in storage/quota.go, v3.6
+	readIndexRetry       = 500 * time.Millisecond
+	maxApplyGap          = 5000            // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
+	healthInterval       = 5 * time.Second // etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
+	connReadTimeout      = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
+	dialRetry            = 100 * time.Millisecond
+	dialBase             = time.Second            // the peer dial timeout is this plus the election timeout
+	snapshotBandwidth    = 100 << 20              // bytes per second; an estimate for a gigabit network, not measured
+	leaseExpiryInterval  = 500 * time.Millisecond // the interval of etcd's lessor.runLoop
+	maxNoLeaderCount     = 3                      // etcd's v3rpc.maxNoLeaderCnt
+	maxInflightMsgs      = 512                    // as in etcdserver/raft.go
+	maxSizePerMessage    = 1 << 20                // 1 MiB, as in etcdserver/bootstrap.go
+	slowSync             = time.Second            // etcd's wal.warnSyncDuration
+	slowApply            = 100 * time.Millisecond // the default of --warning-apply-duration
+	slowRequest          = 300 * time.Millisecond // the default of --warning-unary-request-duration
+	probeWarningInterval = 5 * time.Second        // etcd's rafthttp.statusErrorInterval
+	driftWarningInterval = 30 * time.Second       // etcd's rafthttp.statusMonitoringInterval
+	minLeaseTTL          = 2                      // in seconds: 1.5 election timeouts, rounded up
+	maxLeaseTTL          = 9000000000
 )
 
 // requestTimeout returns the timeout for a proposal or linearizable read: 5 s for queuing plus two election timeouts
@@ -89,7 +89,7 @@ func (c *Config) walPath() string {
 
 // resolveHostPaths translates the paths in the flags from container paths to host paths. It returns an error if a
 // certificate file is missing.
-func (c *Config) contained(p *hardware.Process) error {
+func (c *Config) resolveHostPaths(p *hardware.Process) error {
 	for _, path := range [...]string{c.CertFile, c.TrustedCAFile} {
 		if path == "" {
 			continue
@@ -117,7 +117,7 @@ type rawFlags struct {
 }
 
 // addFlags registers etcd's flags with fs.
-func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
+func (c *Config) addFlags(fs *pflag.FlagSet, raw *rawFlags) {
 	const localPeer, localClient = "http://localhost:2380", "http://localhost:2379"
 	fs.StringVar(&c.Name, "name", "default", "")
 	fs.StringVar(&c.DataDir, "data-dir", "", "")
@@ -159,7 +159,7 @@ func (c *Config) define(fs *pflag.FlagSet, raw *rawFlags) {
 func parseConfig(argv []string) (*Config, error) {
 	c, raw := &Config{}, &rawFlags{}
 	fs := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
-	c.define(fs, raw)
+	c.addFlags(fs, raw)
 	for _, arg := range argv { // register only those accepted flags that are actually used
 		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if slices.Contains(acceptedFlags, name) && fs.Lookup(name) == nil {
@@ -173,7 +173,7 @@ func parseConfig(argv []string) (*Config, error) {
 	fs.Visit(func(f *pflag.Flag) {
 		for _, name := range acceptedFlags {
 			if f.Name == name {
-				c.unmodelled = append(c.unmodelled, name)
+				c.unmodeledFlags = append(c.unmodeledFlags, name)
 			}
 		}
 	})
@@ -245,13 +245,13 @@ func (c *Config) minor() int {
 }
 
 // shutdownLogFields returns the fields that identify the member in its shutdown log lines.
-func (c *Config) who() []any {
+func (c *Config) shutdownLogFields() []any {
 	return []any{"name", c.Name, "data-dir", c.DataDir, "advertise-peer-urls", c.AdvertisePeerURLs,
 		"advertise-client-urls", c.AdvertiseClientURLs}
 }
 
 // startupLogFields returns the fields of the member's startup log line, limited to the settings that ksim models.
-func (c *Config) describe() []any {
+func (c *Config) startupLogFields() []any {
 	state := "existing"
 	if c.NewCluster {
 		state = "new"
@@ -268,20 +268,20 @@ func (c *Config) describe() []any {
 
 // CheckFlags parses etcd's arguments as Main does, and returns the given flags that are accepted but have no effect.
 // Errors match those of the real etcd.
-func CheckFlags(argv []string) (notModelled []string, err error) {
+func CheckFlags(argv []string) (unmodeled []string, err error) {
 	c, err := parseConfig(argv)
 	if err != nil {
 		return nil, err
 	}
-	return c.unmodelled, nil
+	return c.unmodeledFlags, nil
 }
 
 // FlagSet returns the etcd flags that ksim models, with their defaults, and the names of the real flags that it accepts
 // but ignores.
-func FlagSet() (modelled *pflag.FlagSet, accepted []string) {
-	modelled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
-	new(Config).define(modelled, new(rawFlags))
-	return modelled, slices.Clone(acceptedFlags)
+func FlagSet() (modeled *pflag.FlagSet, accepted []string) {
+	modeled = pflag.NewFlagSet("etcd", pflag.ContinueOnError)
+	new(Config).addFlags(modeled, new(rawFlags))
+	return modeled, slices.Clone(acceptedFlags)
 }
 
 // acceptedFlags lists real flags of etcd 3.1 to 3.6 that have no effect in ksim, such as those for peer TLS, logging,

@@ -14,22 +14,22 @@ import (
 )
 
 // testCluster is a set of etcd members, each on its own machine, and one machine for clients.
-type group struct {
-	t        testing.TB
-	k        *sim.Kernel
-	dc       *hardware.Datacenter
-	machines []*hardware.Machine
-	members  []*hardware.Process
-	operator *hardware.Process
-	extra    []string // additional etcd flags for every member
-	clients  []*Client
+type testCluster struct {
+	t          testing.TB
+	k          *sim.Kernel
+	dc         *hardware.Datacenter
+	machines   []*hardware.Machine
+	members    []*hardware.Process
+	operator   *hardware.Process
+	extraFlags []string // additional etcd flags for every member
+	clients    []*Client
 }
 
-func newGroup(t testing.TB, seed uint64, n int, extra ...string) *group {
+func newTestCluster(t testing.TB, seed uint64, n int, extra ...string) *testCluster {
 	k := sim.New(seed)
-	k.Break(thorough.Without())
+	k.Break(thorough.BrokenMechanism())
 	t.Cleanup(k.Close)
-	g := &group{t: t, k: k, extra: extra}
+	g := &testCluster{t: t, k: k, extraFlags: extra}
 	g.dc = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
 	for i := range n {
 		g.addMachine(fmt.Sprintf("m%d", i+1))
@@ -44,21 +44,21 @@ func newGroup(t testing.TB, seed uint64, n int, extra ...string) *group {
 	return g
 }
 
-func (g *group) addMachine(name string) {
+func (g *testCluster) addMachine(name string) {
 	m := g.dc.AddMachine(hardware.MachineSpec{Name: name, Fsync: 2 * time.Millisecond})
 	m.PowerOn()
 	g.machines = append(g.machines, m)
 	g.members = append(g.members, nil)
 }
 
-func (g *group) names() (names []string) {
+func (g *testCluster) names() (names []string) {
 	for _, m := range g.machines {
 		names = append(names, m.Name)
 	}
 	return names
 }
 
-func (g *group) start(i int, state string, names ...string) {
+func (g *testCluster) start(i int, state string, names ...string) {
 	name := g.machines[i].Name
 	var cluster []string
 	for _, n := range names {
@@ -67,18 +67,18 @@ func (g *group) start(i int, state string, names ...string) {
 	argv := append([]string{"--name=" + name, "--data-dir=/var/lib/etcd", "--listen-peer-urls=https://0.0.0.0:2380",
 		"--listen-client-urls=https://0.0.0.0:2379", "--listen-metrics-urls=http://127.0.0.1:2381",
 		"--advertise-client-urls=https://" + name + ":2379", "--initial-advertise-peer-urls=https://" + name + ":2380",
-		"--initial-cluster=" + strings.Join(cluster, ","), "--initial-cluster-state=" + state}, g.extra...)
+		"--initial-cluster=" + strings.Join(cluster, ","), "--initial-cluster-state=" + state}, g.extraFlags...)
 	g.members[i] = g.machines[i].Start("etcd", func(p *hardware.Process) { Main(p, argv) })
 }
 
-func (g *group) restart(i int) { g.start(i, "new", g.names()...) }
+func (g *testCluster) restart(i int) { g.start(i, "new", g.names()...) }
 
-func (g *group) run(d time.Duration) {
+func (g *testCluster) run(d time.Duration) {
 	g.t.Helper()
 	require.NoError(g.t, g.k.RunUntil(g.k.Now().Add(d)))
 }
 
-func (g *group) server(i int) *Server {
+func (g *testCluster) server(i int) *Server {
 	if g.members[i] == nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (g *group) server(i int) *Server {
 	return s
 }
 
-func (g *group) leader() int {
+func (g *testCluster) leader() int {
 	for i := range g.members {
 		if s := g.server(i); s != nil && s.Role() == "leader" {
 			return i
@@ -95,7 +95,7 @@ func (g *group) leader() int {
 	return -1
 }
 
-func (g *group) client(names ...string) *Client {
+func (g *testCluster) client(names ...string) *Client {
 	var endpoints []string
 	for _, n := range names {
 		endpoints = append(endpoints, n+":2379")
@@ -107,12 +107,12 @@ func (g *group) client(names ...string) *Client {
 }
 
 // do sends one request and runs the simulation until it completes.
-func (g *group) ask(c *Client, request any, within time.Duration) (any, error) {
+func (g *testCluster) do(c *Client, request any, timeout time.Duration) (any, error) {
 	g.t.Helper()
 	done := false
 	var response any
 	var err error
-	c.Start(request, within, func(r any, e error) { response, err, done = r, e, true })
+	c.Start(request, timeout, func(r any, e error) { response, err, done = r, e, true })
 	for !done {
 		_, stepErr := g.k.Step()
 		require.NoError(g.t, stepErr)
@@ -120,13 +120,13 @@ func (g *group) ask(c *Client, request any, within time.Duration) (any, error) {
 	return response, err
 }
 
-func (g *group) put(c *Client, key, value string) error {
-	_, err := g.ask(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
+func (g *testCluster) put(c *Client, key, value string) error {
+	_, err := g.do(c, &PutRequest{Key: []byte(key), Value: []byte(value)}, 5*time.Second)
 	return err
 }
 
-func (g *group) get(c *Client, key string) (string, error) {
-	r, err := g.ask(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
+func (g *testCluster) get(c *Client, key string) (string, error) {
+	r, err := g.do(c, &RangeRequest{Key: []byte(key)}, 5*time.Second)
 	if err != nil {
 		return "", err
 	}

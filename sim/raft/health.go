@@ -43,9 +43,9 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 		done(&HealthResponse{200, fmt.Sprintf(`{"etcdserver":%q,"etcdcluster":%q%s}`, s.config.Version,
 			s.cluster.version, storage)})
 	case at == "/health":
-		s.oldHealth(values, done)
+		s.legacyHealth(values, done)
 	case checks != nil:
-		(&healthRun{server: s, path: at, query: values, checks: checks, done: done}).next()
+		(&healthEvaluation{server: s, path: at, query: values, checks: checks, done: done}).next()
 	default:
 		done(&HealthResponse{404, "404 page not found\n"})
 	}
@@ -71,15 +71,15 @@ func (s *Server) checksAt(path string) (checks []healthCheck) {
 }
 
 // hasLivez reports whether an etcd version has /livez and /readyz, which were added in 3.4.29 and 3.5.11.
-func hasLivez(version string) bool { return since(version, 29, 11) }
+func hasLivez(version string) bool { return hasBackport(version, 29, 11) }
 
 // hasBackport reports whether an etcd version includes a change that was released in 3.4.patch4 and 3.5.patch5.
-func since(version string, patch4, patch5 int) bool {
-	return atLeast(version, 4, patch4) && (atLeast(version, 5, patch5) || !atLeast(version, 5, 0))
+func hasBackport(version string, patch4, patch5 int) bool {
+	return versionAtLeast(version, 4, patch4) && (versionAtLeast(version, 5, patch5) || !versionAtLeast(version, 5, 0))
 }
 
 // versionAtLeast reports whether an etcd version is 3.minor.patch or later.
-func atLeast(version string, minor, patch int) bool {
+func versionAtLeast(version string, minor, patch int) bool {
 	var major, n, p int
 	if found, _ := fmt.Sscanf(version, "%d.%d.%d", &major, &n, &p); found != 3 {
 		return true
@@ -89,7 +89,7 @@ func atLeast(version string, minor, patch int) bool {
 
 // legacyHealth serves /health. It checks for alarms, checks for a leader unless the request is serializable, and
 // performs a read.
-func (s *Server) oldHealth(query url.Values, done func(*HealthResponse)) {
+func (s *Server) legacyHealth(query url.Values, done func(*HealthResponse)) {
 	for _, a := range s.alarms {
 		if !slices.Contains(query["exclude"], a.Alarm.String()) {
 			done(unhealthy("ALARM " + a.Alarm.String()))
@@ -101,9 +101,9 @@ func (s *Server) oldHealth(query url.Values, done func(*HealthResponse)) {
 		done(unhealthy("RAFT NO LEADER"))
 		return
 	}
-	r := &healthRun{server: s, checks: livezChecks[:], done: done}
+	r := &healthEvaluation{server: s, checks: livezChecks[:], done: done}
 	if !serializable {
-		r.checks = oldHealthChecks[:]
+		r.checks = legacyHealthChecks[:]
 	}
 	r.next()
 }
@@ -115,21 +115,21 @@ func unhealthy(reason string) *HealthResponse {
 // healthCheck is one named check of a health endpoint. run must call r.recordResult exactly once, possibly later.
 type healthCheck struct {
 	name string
-	run  func(r *healthRun)
+	run  func(r *healthEvaluation)
 }
 
 var (
-	livezChecks     = [...]healthCheck{{"serializable_read", func(r *healthRun) { r.result(nil) }}}
-	oldHealthChecks = [...]healthCheck{{"linearizable_read", (*healthRun).read}}
-	readyzChecks    = [...]healthCheck{
-		{"data_corruption", func(r *healthRun) { r.result(r.server.corruption()) }},
+	livezChecks        = [...]healthCheck{{"serializable_read", func(r *healthEvaluation) { r.recordResult(nil) }}}
+	legacyHealthChecks = [...]healthCheck{{"linearizable_read", (*healthEvaluation).read}}
+	readyzChecks       = [...]healthCheck{
+		{"data_corruption", func(r *healthEvaluation) { r.recordResult(r.server.corruptionError()) }},
 		livezChecks[0],
-		oldHealthChecks[0],
-		{"non_learner", func(r *healthRun) { r.result(r.server.learnerError()) }},
+		legacyHealthChecks[0],
+		{"non_learner", func(r *healthEvaluation) { r.recordResult(r.server.learnerError()) }},
 	}
 )
 
-func (s *Server) corruption() error {
+func (s *Server) corruptionError() error {
 	if s.hasAlarm(AlarmCorrupt) {
 		return fmt.Errorf("alarm activated: CORRUPT")
 	}
@@ -144,54 +144,54 @@ func (s *Server) learnerError() error {
 }
 
 // healthEvaluation is a health request in progress. Its checks run in sequence.
-type healthRun struct {
-	server  *Server
-	path    string // the request path; "" for /health, which has its own response format
-	query   url.Values
-	checks  []healthCheck
-	results [4]error  // one result per check; /readyz has the most checks
-	at      int       // index of the check that is running
-	reading sim.Timer // timeout for the linearizable read
-	done    func(*HealthResponse)
+type healthEvaluation struct {
+	server      *Server
+	path        string // the request path; "" for /health, which has its own response format
+	query       url.Values
+	checks      []healthCheck
+	results     [4]error  // one result per check; /readyz has the most checks
+	current     int       // index of the check that is running
+	readTimeout sim.Timer // timeout for the linearizable read
+	done        func(*HealthResponse)
 }
 
 // next runs the remaining checks and sends the response after the last one.
-func (r *healthRun) next() {
-	for r.at < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.at].name) {
-		r.at++
+func (r *healthEvaluation) next() {
+	for r.current < len(r.checks) && slices.Contains(r.query["exclude"], r.checks[r.current].name) {
+		r.current++
 	}
-	if r.at == len(r.checks) {
-		r.done(r.answer())
+	if r.current == len(r.checks) {
+		r.done(r.response())
 		return
 	}
-	r.checks[r.at].run(r)
+	r.checks[r.current].run(r)
 }
 
-func (r *healthRun) result(err error) {
-	r.results[r.at] = err
-	r.at++
+func (r *healthEvaluation) recordResult(err error) {
+	r.results[r.current] = err
+	r.current++
 	r.next()
 }
 
 // read waits for a linearizable read.
-func (r *healthRun) read() {
-	r.reading = r.server.scope.AfterRun(r.server.config.requestTimeout(), "health", r)
-	r.server.reads.linearizable(r)
+func (r *healthEvaluation) read() {
+	r.readTimeout = r.server.scope.AfterRun(r.server.config.requestTimeout(), "health", r)
+	r.server.reads.enqueue(r)
 }
 
 // Run handles the timeout of the linearizable read.
-func (r *healthRun) Run() { r.result(sim.ErrTimeout) }
+func (r *healthEvaluation) Run() { r.recordResult(sim.ErrTimeout) }
 
 // onReadReady handles the result of the linearizable read, which may arrive after the timeout.
-func (r *healthRun) caughtUp(err error) {
-	if r.reading.Pending() {
-		r.reading.Stop()
-		r.result(err)
+func (r *healthEvaluation) onReadReady(err error) {
+	if r.readTimeout.Pending() {
+		r.readTimeout.Stop()
+		r.recordResult(err)
 	}
 }
 
 // response formats the check results as an HTTP response.
-func (r *healthRun) answer() *HealthResponse {
+func (r *healthEvaluation) response() *HealthResponse {
 	failed := slices.ContainsFunc(r.results[:], func(err error) bool { return err != nil })
 	if r.path == "" {
 		if failed {

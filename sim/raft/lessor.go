@@ -51,10 +51,10 @@ func (l *lessor) schedule() {
 	if first < 0 || !l.primary {
 		return
 	}
-	turns := (first.Sub(l.server.started) + leaseExpireEvery - 1) / leaseExpireEvery
-	at := l.server.started.Add(turns * leaseExpireEvery)
+	turns := (first.Sub(l.server.started) + leaseExpiryInterval - 1) / leaseExpiryInterval
+	at := l.server.started.Add(turns * leaseExpiryInterval)
 	if now := l.server.kernel.Now(); at <= now {
-		at = now.Add(leaseExpireEvery)
+		at = now.Add(leaseExpiryInterval)
 	}
 	l.timer = l.server.scope.AtRun(at, "lease expiry", l)
 }
@@ -74,7 +74,7 @@ func (l *lessor) Run() {
 			continue
 		}
 		l.expiry[id] = now.Add(3 * time.Second) // retry if revoking fails, as with lessor.expiredLeaseRetryInterval
-		l.server.propose(&LeaseRevokeRequest{ID: id}, answerFunc(func(_ any, err error) {
+		l.server.propose(&LeaseRevokeRequest{ID: id}, responderFunc(func(_ any, err error) {
 			if err != nil {
 				l.server.log.warn("etcdserver/server.go:900", "failed to revoke lease", "lease-id", fmt.Sprintf("%016x", id),
 					"error", err.Error())
@@ -84,16 +84,16 @@ func (l *lessor) Run() {
 	l.schedule()
 }
 
-func (l *lessor) applyGrant(r *LeaseGrantRequest) outcome {
+func (l *lessor) applyGrant(r *LeaseGrantRequest) applyResult {
 	s := l.server
 	if s.hasAlarm(AlarmNoSpace) {
-		return outcome{nil, ErrNoSpace}
+		return applyResult{nil, ErrNoSpace}
 	}
 	if s.store.Lease(r.ID) != nil {
-		return outcome{nil, ErrLeaseExist}
+		return applyResult{nil, ErrLeaseExist}
 	}
 	if r.TTL > maxLeaseTTL {
-		return outcome{nil, ErrLeaseTTLTooLarge}
+		return applyResult{nil, ErrLeaseTTLTooLarge}
 	}
 	full := s.overQuota(leaseOverhead)
 	lease := s.store.Grant(r.ID, max(r.TTL, minLeaseTTL))
@@ -103,18 +103,18 @@ func (l *lessor) applyGrant(r *LeaseGrantRequest) outcome {
 	}
 	response := &LeaseGrantResponse{Header: s.header(), ID: lease.ID, TTL: lease.TTL}
 	if full {
-		return outcome{response, ErrNoSpace}
+		return applyResult{response, ErrNoSpace}
 	}
-	return outcome{response, nil}
+	return applyResult{response, nil}
 }
 
-func (l *lessor) applyRevoke(r *LeaseRevokeRequest) outcome {
+func (l *lessor) applyRevoke(r *LeaseRevokeRequest) applyResult {
 	s := l.server
 	delete(l.expiry, r.ID)
 	if !s.store.Revoke(r.ID) {
-		return outcome{nil, ErrLeaseNotFound}
+		return applyResult{nil, ErrLeaseNotFound}
 	}
-	return outcome{&LeaseRevokeResponse{s.header()}, nil}
+	return applyResult{&LeaseRevokeResponse{s.header()}, nil}
 }
 
 // renew resets a lease to its full TTL. It is called only on the leader.
@@ -148,7 +148,7 @@ func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 
 // serveOrForward serves a lease request if this member is the leader, and otherwise forwards it to the leader. It
 // retries until the request timeout.
-func (l *lessor) ask(request any, done func(any, error)) {
+func (l *lessor) serveOrForward(request any, done func(any, error)) {
 	s := l.server
 	answered := false
 	finish := func(response any, err error) {
@@ -165,13 +165,13 @@ func (l *lessor) ask(request any, done func(any, error)) {
 		case pending || s.lead == 0:
 			return false
 		case s.isLeader() && l.primary:
-			finish(l.local(request))
+			finish(l.serveLocally(request))
 			return true
 		case s.isLeader():
 			return false
 		}
 		pending = true
-		s.peers.request(s.lead, request, func(response any, err error) {
+		s.peers.forwardToLeader(s.lead, request, func(response any, err error) {
 			pending = false
 			if err == nil {
 				finish(response, nil)
@@ -179,12 +179,12 @@ func (l *lessor) ask(request any, done func(any, error)) {
 		})
 		return false
 	}, func() {
-		s.kernel.Because(s.hindrance(s.kernel.Now().Add(-s.config.requestTimeout())))
+		s.kernel.Because(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
 		finish(nil, ErrTimeout)
 	})
 }
 
-func (l *lessor) local(request any) (any, error) {
+func (l *lessor) serveLocally(request any) (any, error) {
 	switch r := request.(type) {
 	case *LeaseKeepAliveRequest:
 		return l.renew(r.ID)

@@ -17,12 +17,12 @@ type operation struct {
 
 // opHistory records client operations and their results. A write without a response has the return time neverReturned,
 // since it may take effect at any time or not at all.
-type history []porcupine.Operation
+type opHistory []porcupine.Operation
 
-const unanswered = math.MaxInt64
+const neverReturned = math.MaxInt64
 
 // registerModel is the porcupine model of a key: a read returns the most recent write.
-var register = porcupine.Model{
+var registerModel = porcupine.Model{
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		byKey := map[string]int{}
 		for _, op := range history {
@@ -49,12 +49,14 @@ var register = porcupine.Model{
 
 // linearizable reports whether the operations can be ordered, each between its call and return, so that every read sees
 // the most recent write. The search is exhaustive and has no time limit.
-func (h history) linearizable() bool { return porcupine.CheckOperations(register, h.decided()) }
+func (h opHistory) linearizable() bool {
+	return porcupine.CheckOperations(registerModel, h.resolveOpenWrites())
+}
 
 // resolveOpenWrites assigns return times to the writes that got no response, which would otherwise make the search
 // exponential. Values are unique, so a write that was read took effect before the first such read returned. A write
 // that was never read affects no result and is dropped.
-func (h history) decided() (list history) {
+func (h opHistory) resolveOpenWrites() (list opHistory) {
 	seen := map[string]int64{} // for each value, when the first read of it returned
 	for _, op := range h {
 		if in := op.Input.(operation); !in.write {
@@ -64,7 +66,7 @@ func (h history) decided() (list history) {
 		}
 	}
 	for _, op := range h {
-		if op.Return == unanswered {
+		if op.Return == neverReturned {
 			at, read := seen[op.Input.(operation).value]
 			if !read {
 				continue
@@ -76,7 +78,7 @@ func (h history) decided() (list history) {
 	return list
 }
 
-func TestTheCheckerRejectsWhatIsNotLinearizable(t *testing.T) {
+func TestCheckerRejectsNonLinearizableHistories(t *testing.T) {
 	write := func(value string, from, to int64) porcupine.Operation {
 		return porcupine.Operation{Input: operation{key: "k", write: true, value: value}, Output: "", Call: from, Return: to}
 	}
@@ -87,21 +89,21 @@ func TestTheCheckerRejectsWhatIsNotLinearizable(t *testing.T) {
 	other.Input = operation{key: "another", write: true, value: "c"}
 	for name, c := range map[string]struct { // any order: the test cases are independent
 		linearizable bool
-		history      history
+		history      opHistory
 	}{
-		"a read after a write":       {true, history{write("a", 0, 10), read("a", 20, 30)}},
-		"a read during a write":      {true, history{write("a", 0, 10), write("b", 20, 40), read("a", 25, 30)}},
-		"keys are independent":       {true, history{write("a", 0, 10), other, read("a", 20, 30)}},
-		"a stale read":               {false, history{write("a", 0, 10), write("b", 20, 30), read("a", 40, 50)}},
-		"a lost write":               {false, history{write("a", 0, 10), read("", 20, 30)}},
-		"reads that go back":         {false, history{write("a", 0, 100), read("a", 10, 20), read("", 30, 40)}},
-		"unanswered, happened late":  {true, history{write("a", 0, unanswered), read("", 10, 20), read("a", 30, 40)}},
-		"unanswered, never happened": {true, history{write("a", 0, unanswered), read("", 10, 20)}},
-		"unanswered, then undone":    {false, history{write("a", 0, unanswered), read("a", 10, 20), read("", 30, 40)}},
-		"read before it was written": {false, history{read("a", 0, 10), write("a", 20, unanswered)}},
-		"a value that nobody wrote":  {false, history{read("x", 0, 10)}},
+		"a read after a write":       {true, opHistory{write("a", 0, 10), read("a", 20, 30)}},
+		"a read during a write":      {true, opHistory{write("a", 0, 10), write("b", 20, 40), read("a", 25, 30)}},
+		"keys are independent":       {true, opHistory{write("a", 0, 10), other, read("a", 20, 30)}},
+		"a stale read":               {false, opHistory{write("a", 0, 10), write("b", 20, 30), read("a", 40, 50)}},
+		"a lost write":               {false, opHistory{write("a", 0, 10), read("", 20, 30)}},
+		"reads that go back":         {false, opHistory{write("a", 0, 100), read("a", 10, 20), read("", 30, 40)}},
+		"unanswered, happened late":  {true, opHistory{write("a", 0, neverReturned), read("", 10, 20), read("a", 30, 40)}},
+		"unanswered, never happened": {true, opHistory{write("a", 0, neverReturned), read("", 10, 20)}},
+		"unanswered, then undone":    {false, opHistory{write("a", 0, neverReturned), read("a", 10, 20), read("", 30, 40)}},
+		"read before it was written": {false, opHistory{read("a", 0, 10), write("a", 20, neverReturned)}},
+		"a value that nobody wrote":  {false, opHistory{read("x", 0, 10)}},
 		"unanswered, and a stale read after it": {false,
-			history{write("a", 0, 5), write("b", 6, unanswered), read("b", 10, 20), read("a", 30, 40)}},
+			opHistory{write("a", 0, 5), write("b", 6, neverReturned), read("b", 10, 20), read("a", 30, 40)}},
 	} {
 		for i := range c.history {
 			c.history[i].ClientId = i

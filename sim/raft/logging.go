@@ -48,7 +48,7 @@ type raftLogger struct{ log *memberLog }
 
 // raftCallerLines maps message substrings to the line in raft.go (go.etcd.io/raft v3.6.0) that logs them. The first
 // match wins.
-var raftLines = [...]struct{ words, line string }{
+var raftCallerLines = [...]struct{ words, line string }{
 	{"newRaft", "493"}, {"became follower", "897"}, {"became candidate", "912"}, {"became pre-candidate", "930"},
 	{"became leader", "970"}, {"is starting a new election", "988"}, {"request to %x", "1064"},
 	{"received %s rejection", "1079"}, {"received %s from", "1077"}, {"lease is not expired", "1101"},
@@ -61,7 +61,7 @@ var raftLines = [...]struct{ words, line string }{
 
 func (r raftLogger) add(level, format string, v ...any) {
 	caller := "v3@v3.6.0/raft.go"
-	for _, l := range raftLines {
+	for _, l := range raftCallerLines {
 		if strings.Contains(format, l.words) {
 			caller += ":" + l.line
 			break
@@ -86,21 +86,21 @@ func (r raftLogger) Panicf(format string, args ...any) {
 }
 
 // formatAttributes formats the member's published attributes as etcd logs them.
-func (s *Server) attributes() string {
+func (s *Server) formatAttributes() string {
 	return fmt.Sprintf("{Name:%s ClientURLs:%v}", s.config.Name, s.config.AdvertiseClientURLs)
 }
 
 // logLeader logs a leader change or the loss of the leader, as raft.Node does (raft node.go, v3.6).
-func (s *Server) logLeader(was uint64) {
+func (s *Server) logLeader(oldLeader uint64) {
 	term := s.node.BasicStatus().Term
 	switch {
-	case s.lead == was:
+	case s.lead == oldLeader:
 	case s.lead == 0:
-		s.log.info("v3@v3.6.0/node.go:376", fmt.Sprintf("raft.node: %x lost leader %x at term %d", s.id, was, term))
-	case was == 0:
+		s.log.info("v3@v3.6.0/node.go:376", fmt.Sprintf("raft.node: %x lost leader %x at term %d", s.id, oldLeader, term))
+	case oldLeader == 0:
 		s.log.info("v3@v3.6.0/node.go:370", fmt.Sprintf("raft.node: %x elected leader %x at term %d", s.id, s.lead, term))
 	default:
-		s.log.info("v3@v3.6.0/node.go:372", fmt.Sprintf("raft.node: %x changed leader from %x to %x at term %d", s.id, was,
+		s.log.info("v3@v3.6.0/node.go:372", fmt.Sprintf("raft.node: %x changed leader from %x to %x at term %d", s.id, oldLeader,
 			s.lead, term))
 	}
 }
@@ -113,7 +113,7 @@ func (s *Server) emit(level sim.Level, reason, message string) sim.EventID {
 // logLateHeartbeat logs etcd's warning for a leader that has sent no heartbeat for more than two intervals
 // (etcdserver/raft.go processMessages).
 func (s *Server) logLateHeartbeat(after time.Duration) {
-	for _, x := range s.peers.order {
+	for _, x := range s.peers.list {
 		s.log.warn("etcdserver/raft.go:387", "leader failed to send out heartbeat on time; took too long, leader is "+
 			"overloaded likely from slow disk", "to", logline.ID(x.id), "heartbeat-interval", s.config.Heartbeat,
 			"expected-duration", 2*s.config.Heartbeat, "exceeded-duration", after-2*s.config.Heartbeat)
@@ -126,8 +126,8 @@ var roundTrippers = [...]string{"ROUND_TRIPPER_SNAPSHOT", "ROUND_TRIPPER_RAFT_ME
 // clockDrift returns how far this member's clock is ahead of a peer's; it is negative if the peer is ahead. In etcd,
 // each response to rafthttp's prober carries the peer's time (github.com/xiang90/probing, status.go). ksim sends no
 // probes and uses the stream state to decide whether they would arrive.
-func (p *peers) clockDrift(x *peer) time.Duration {
-	if x.since < 0 || len(x.urls) == 0 {
+func (p *peerTransport) clockDrift(x *peer) time.Duration {
+	if x.activeSince < 0 || len(x.urls) == 0 {
 		return 0
 	}
 	own := p.server.process.Machine()
@@ -140,12 +140,12 @@ func (p *peers) clockDrift(x *peer) time.Duration {
 
 // logProbe logs any warnings that the peer's prober would log at the given time.
 func (s *Server) logProbe(x *peer, now sim.Time) {
-	if x.since < 0 && now.Sub(x.probed) >= probeEvery {
-		x.probed = now
+	if x.activeSince < 0 && now.Sub(x.lastProbeWarning) >= probeWarningInterval {
+		x.lastProbeWarning = now
 		s.logUnhealthy(x)
 	}
-	if drift := s.peers.clockDrift(x); drift > time.Second && now.Sub(x.drifted) >= driftEvery {
-		x.drifted = now
+	if drift := s.peers.clockDrift(x); drift > time.Second && now.Sub(x.lastDriftWarning) >= driftWarningInterval {
+		x.lastDriftWarning = now
 		s.logDrift(x, drift)
 	}
 }
@@ -175,11 +175,11 @@ func (s *Server) logStopped(x *peer) {
 	own, id := logline.ID(s.id), logline.ID(x.id)
 	s.log.info("rafthttp/peer.go:316", "stopping remote peer", "remote-peer-id", id)
 	for _, stream := range [...]string{streamMsgApp, "stream Message"} {
-		if x.since >= 0 {
+		if x.activeSince >= 0 {
 			s.log.warn("rafthttp/stream.go:420", "lost TCP streaming connection with remote peer", "stream-reader-type",
 				stream, "local-member-id", own, "remote-peer-id", id, "error", "context canceled")
 		}
-		if x.since >= 0 && stream == streamMsgApp {
+		if x.activeSince >= 0 && stream == streamMsgApp {
 			s.log.warn("rafthttp/peer_status.go:66", "peer became inactive (message send to peer failed)", "peer-id", id,
 				"error", "failed to read "+id+" on "+stream+" (context canceled)")
 		}

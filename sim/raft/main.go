@@ -22,11 +22,11 @@ import (
 // the process exits.
 //
 // Models etcd's startup (server/etcdmain, embed.StartEtcd, etcdserver/bootstrap.go, v3.6). Leaves out: discovery.
-func Main(p *hardware.Process, argv []string) { MainLogging(p, argv, nil) }
+func Main(p *hardware.Process, argv []string) { MainWithLogSink(p, argv, nil) }
 
 // MainWithLogSink is like Main but passes each log line to sink.
-func MainLogging(p *hardware.Process, argv []string, told func(*logline.Line)) {
-	log := &memberLog{process: p, sink: told}
+func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line)) {
+	log := &memberLog{process: p, sink: sink}
 	s := &Server{process: p, scope: p.Scope(), kernel: p.Kernel(), log: log, started: p.Kernel().Now()}
 	config, err := parseConfig(argv)
 	if config == nil {
@@ -34,8 +34,8 @@ func MainLogging(p *hardware.Process, argv []string, told func(*logline.Line)) {
 		p.Exit(2, err.Error())
 		return
 	}
-	missing := config.contained(p)
-	log.minor, log.journal = config.minor(), told == nil && !p.Contained()
+	missing := config.resolveHostPaths(p)
+	log.minor, log.journal = config.minor(), sink == nil && !p.Contained()
 	s.config, s.livez = config, hasLivez(config.Version)
 	if err != nil {
 		log.warn("etcdmain/etcd.go:66", "failed to verify flags", "error", err.Error())
@@ -45,8 +45,8 @@ func MainLogging(p *hardware.Process, argv []string, told func(*logline.Line)) {
 		p.Exit(1, err.Error())
 		return
 	}
-	p.Needs(s.hindrance)
-	log.info("embed/etcd.go:323", "starting an etcd server", config.describe()...)
+	p.AddDependency(s.stallCause)
+	log.info("embed/etcd.go:323", "starting an etcd server", config.startupLogFields()...)
 	if missing != nil {
 		s.fatal(discoveryFailed, missing)
 		return
@@ -85,9 +85,9 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	if err := s.verifyInitial(initial); err != nil {
 		return err
 	}
-	known, peersOf := s.initialCluster(p, initial)
-	if peersOf != nil {
-		return peersOf
+	known, clusterErr := s.initialCluster(p, initial)
+	if clusterErr != nil {
+		return clusterErr
 	}
 	s.id = known.byName(s.config.Name).ID
 	s.cluster.id = known.id
@@ -98,7 +98,7 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	}
 	s.wal.log.Replace(s.wal.log.Records()) // etcd syncs a new WAL before renaming it into place
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewSharing(versionsOf(s.kernel))
+	s.store = mvcc.NewShared(versionsOf(s.kernel))
 	s.peers.initial, s.joined = known.members, !s.config.NewCluster
 	return s.start(walContent{}, s.config.NewCluster)
 }
@@ -106,8 +106,8 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 type versionsKey struct{}
 
 // versionsOf returns the key versions that all members of a simulation share, since they are identical on every member.
-func versionsOf(k *sim.Kernel) *mvcc.Versions {
-	return k.Memo(versionsKey{}, func() any { return mvcc.NewVersions() }).(*mvcc.Versions)
+func versionsOf(k *sim.Kernel) *mvcc.SharedHistory {
+	return k.Memo(versionsKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
 }
 
 // verifyInitial validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
@@ -161,7 +161,7 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 }
 
 // fetchCluster requests the membership from each of the other members in turn. It returns nil if none responds.
-func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, within time.Duration) *membership {
+func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, timeout time.Duration) *membership {
 	var urls []string
 	for name, list := range initial { // any order: the result is sorted afterward
 		if name != s.config.Name {
@@ -171,9 +171,9 @@ func (s *Server) fetchCluster(p *sim.Proc, initial map[string][]string, within t
 	sort.Strings(urls)
 	for _, url := range urls {
 		answer := sim.NewFuture[any]()
-		postTo(s.process, url, within, &membersRequest{}, answer.Resolve)
+		postTo(s.process, url, timeout, &membersRequest{}, answer.Resolve)
 		got, err := answer.Await(p, sim.Forever)
-		if a, ok := got.(*membersAnswer); ok && err == nil {
+		if a, ok := got.(*membersResponse); ok && err == nil {
 			return a.cluster
 		}
 	}
@@ -185,15 +185,15 @@ func (s *Server) restart(db *Database) error {
 	s.log.info("etcdmain/etcd.go:107", "server has already been initialized", "data-dir", s.config.DataDir, "dir-type",
 		"member")
 	s.raftLog = newRaftLog()
-	s.store = mvcc.NewSharing(versionsOf(s.kernel))
+	s.store = mvcc.NewShared(versionsOf(s.kernel))
 	base := uint64(0)
 	if db != nil {
 		base = db.index
 		s.store.Restore(db.store)
 		s.cluster = db.cluster.clone()
 		s.alarms = slices.Clone(db.alarms)
-		s.raftLog.restart(db.metadata())
-		s.applied, s.appliedAt, s.snapshotAt = db.index, db.term, db.index
+		s.raftLog.resetToSnapshot(db.metadata())
+		s.applied, s.appliedTerm, s.snapshotIndex = db.index, db.term, db.index
 		s.confState = db.confState
 	}
 	content := s.wal.read(base)
@@ -204,7 +204,7 @@ func (s *Server) restart(db *Database) error {
 	s.raftLog.append(content.entries)
 	if state := content.state; !etcdraft.IsEmptyHardState(state) {
 		s.term = state.GetTerm()
-		s.committed = min(max(state.GetCommit(), base), s.raftLog.last())
+		s.committed = min(max(state.GetCommit(), base), s.raftLog.lastIndex())
 		s.raftLog.hardState = newHardState(s.term, state.GetVote(), s.committed)
 	}
 	if s.config.ForceNewCluster {
@@ -222,7 +222,7 @@ func (s *Server) forceNewCluster() {
 	if etcdraft.IsEmptyHardState(state) {
 		return
 	}
-	if last := s.raftLog.last(); state.GetCommit() < last {
+	if last := s.raftLog.lastIndex(); state.GetCommit() < last {
 		s.log.info("etcdserver/bootstrap.go:702", "discarding uncommitted WAL entries", "entry-index", state.GetCommit()+1,
 			"commit-index-from-wal", state.GetCommit(), "number-of-discarded-entries", last-state.GetCommit())
 		s.raftLog.truncate(state.GetCommit() + 1)
@@ -249,10 +249,10 @@ func (s *Server) forceNewCluster() {
 		data, err := proto.Marshal(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(id)})
 		sim.Assert(err == nil, "a configuration change cannot be encoded: %v", err)
 		added = append(added, &pb.Entry{Type: pb.EntryConfChange.Enum(), Term: state.Term,
-			Index: new(s.raftLog.last() + uint64(len(added)) + 1), Data: data})
+			Index: new(s.raftLog.lastIndex() + uint64(len(added)) + 1), Data: data})
 	}
 	s.raftLog.append(added)
-	s.committed = s.raftLog.last()
+	s.committed = s.raftLog.lastIndex()
 	s.raftLog.hardState = newHardState(state.GetTerm(), state.GetVote(), s.committed)
 	s.wal.rewrite(&walMetadata{s.id, s.cluster.id}, s.raftLog.entries, s.raftLog.hardState)
 	s.log.info("etcdserver/bootstrap.go:591", "forcing restart member", "cluster-id", logline.ID(s.cluster.id),
@@ -262,23 +262,23 @@ func (s *Server) forceNewCluster() {
 // start opens the ports and starts raft.
 func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.peers.server = s
-	s.proposals = proposals{server: s}
-	s.entries = entriesOf(s.kernel)
-	s.onSynced = s.synced
+	s.proposals = proposalTracker{server: s}
+	s.entries = entryCacheOf(s.kernel)
+	s.onSynced = s.onWALSynced
 	s.reads.server, s.watches.server, s.serving.server = s, s, s
 	s.lessor = lessor{server: s, expiry: map[int64]sim.Time{}}
 	s.raftLog.snapshot = func() *pb.Snapshot { return &pb.Snapshot{Metadata: s.database().metadata()} }
 	if err := s.listen(); err != nil {
 		return err
 	}
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	s.node, err = etcdraft.NewRawNode(&etcdraft.Config{ID: s.id, ElectionTick: s.config.electionTicks(), HeartbeatTick: 1,
 		Storage: s.raftLog, Applied: s.applied, MaxSizePerMsg: maxSizePerMessage, MaxInflightMsgs: maxInflightMsgs,
 		CheckQuorum: true, PreVote: s.config.PreVote, Logger: raftLogger{s.log}})
 	if err != nil {
 		return err
 	}
-	s.elections = newElectionTimer(s.node, s.kernel, s.id)
+	s.electionTimer = newElectionTimer(s.node, s.kernel, s.id)
 	s.process.Publish(s)
 	s.process.OnTerm(s.terminate)
 	if bootstrap {
@@ -286,13 +286,13 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 			return err
 		}
 	}
-	s.birth = s.emit(sim.Detail, "MemberStarted", "")
+	s.startEvent = s.emit(sim.Detail, "MemberStarted", "")
 	s.peers.update()
 	// Give each member a random tick phase. Otherwise members on machines that were powered on together would tick, and
 	// campaign, at exactly the same instants forever.
 	phase := s.scope.Rand("etcd/"+s.process.Machine().Name).Between(0, s.config.Heartbeat)
-	s.rest.server = s
-	s.rest.timer = s.scope.AfterRun(phase, "raft tick", s)
+	s.quiescence.server = s
+	s.quiescence.timer = s.scope.AfterRun(phase, "raft tick", s)
 	s.advance()
 	if s.scope.Alive() {
 		s.adjustTicks(0)
@@ -355,19 +355,19 @@ func (s *Server) listen() error {
 }
 
 // adjustTicks brings the first election forward once peers are connected (EtcdServer.adjustTicks).
-func (s *Server) adjustTicks(looked int) {
+func (s *Server) adjustTicks(polls int) {
 	members := max(len(s.cluster.members), len(s.peers.initial))
 	if members <= 1 {
 		s.advanceTicks(s.config.electionTicks() - 1)
 		return
 	}
-	if !s.config.InitialTickAdvance || looked >= int(connReadTimeout/tickLook) {
+	if !s.config.InitialTickAdvance || polls >= int(connReadTimeout/adjustTicksInterval) {
 		return
 	}
-	s.scope.After(tickLook, "adjust ticks", func() {
+	s.scope.After(adjustTicksInterval, "adjust ticks", func() {
 		active := 0
-		for _, x := range s.peers.order {
-			if x.since >= 0 {
+		for _, x := range s.peers.list {
+			if x.activeSince >= 0 {
 				active++
 			}
 		}
@@ -375,15 +375,15 @@ func (s *Server) adjustTicks(looked int) {
 			s.advanceTicks(s.config.electionTicks() - 2)
 			return
 		}
-		s.adjustTicks(looked + 1)
+		s.adjustTicks(polls + 1)
 	})
 }
 
 // adjustTicksInterval is how often adjustTicks polls for connected peers.
-const tickLook = 50 * time.Millisecond
+const adjustTicksInterval = 50 * time.Millisecond
 
 func (s *Server) advanceTicks(n int) {
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	for range n {
 		s.node.Tick()
 	}
@@ -391,35 +391,35 @@ func (s *Server) advanceTicks(n int) {
 }
 
 // publishRetryDelay is the delay after a publish attempt that was rejected immediately. The value is arbitrary.
-const publishPause = 100 * time.Millisecond
+const publishRetryDelay = 100 * time.Millisecond
 
 // publish publishes the member's attributes through raft. The member starts serving clients once that entry is applied.
 func (s *Server) publish() {
 	attributes := &memberAttributes{s.id, s.config.Name, s.config.AdvertiseClientURLs}
 	began := s.kernel.Now()
-	s.propose(attributes, answerFunc(func(_ any, err error) {
+	s.propose(attributes, responderFunc(func(_ any, err error) {
 		if err != nil {
 			s.log.warn("etcdserver/server.go:1844", "failed to publish local member to cluster through raft",
-				"local-member-id", logline.ID(s.id), "local-member-attributes", s.attributes(), "publish-timeout",
+				"local-member-id", logline.ID(s.id), "local-member-attributes", s.formatAttributes(), "publish-timeout",
 				s.config.requestTimeout(), "error", err.Error())
 			// etcd retries immediately. Some rejections take no virtual time, such as one from a leader that is transferring
 			// leadership, so without a delay the clock would never advance.
 			var pause time.Duration
 			if s.kernel.Now() == began {
-				pause = publishPause
+				pause = publishRetryDelay
 			}
 			s.scope.After(pause, "publish", s.publish)
 			return
 		}
 		s.log.info("etcdserver/server.go:1834", "published local member to cluster through raft", "local-member-id",
-			logline.ID(s.id), "local-member-attributes", s.attributes(), "cluster-id", logline.ID(s.cluster.id),
+			logline.ID(s.id), "local-member-attributes", s.formatAttributes(), "cluster-id", logline.ID(s.cluster.id),
 			"publish-timeout", s.config.requestTimeout())
 		if s.serving.ready {
 			return
 		}
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
 		s.serving.open()
-		s.kernel.Because(max(s.kernel.Cause(), s.birth)) // the cause is the election if the member waited for one, and otherwise its own start
+		s.kernel.Because(max(s.kernel.Cause(), s.startEvent)) // the cause is the election if the member waited for one, and otherwise its own start
 		s.emit(sim.Story, "MemberReady", s.config.Name+" serves clients")
 		s.process.Changed()
 	}))
@@ -429,7 +429,7 @@ func (s *Server) publish() {
 func (s *Server) proposeClusterVersion() {
 	if s.cluster.version == "" {
 		version := storageVersion(s.config.Version)
-		s.scope.After(0, "cluster version", func() { s.propose(&clusterVersionSet{version}, nobody) })
+		s.scope.After(0, "cluster version", func() { s.propose(&clusterVersionSet{version}, discardResponse) })
 	}
 }
 
@@ -440,12 +440,12 @@ func (s *Server) terminate() {
 	}
 	s.stopping = true
 	s.log.info("osutil/interrupt_unix.go:65", "received signal; shutting down", "signal", "terminated")
-	s.log.info("embed/etcd.go:426", "closing etcd server", s.config.who()...)
+	s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
 	s.emit(sim.Story, "MemberStopping", s.config.Name+" was told to stop: it drains its clients")
 	s.serving.drain(func() {
 		finish := func() {
 			s.emit(sim.Story, "MemberStopped", s.config.Name+" has stopped")
-			s.log.info("embed/etcd.go:428", "closed etcd server", s.config.who()...)
+			s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 			s.saveOnStop()
 			s.process.Exit(0, "terminated")
 		}
@@ -458,13 +458,13 @@ func (s *Server) terminate() {
 			finish()
 			return
 		}
-		s.transferLead(to, s.config.requestTimeout(), func(bool) { finish() })
+		s.transferLeadership(to, s.config.requestTimeout(), func(bool) { finish() })
 	})
 }
 
 // saveOnStop saves the member's current state to its database file, as closing the backend does.
 func (s *Server) saveOnStop() {
-	if err := s.save(s.database()); err != nil {
+	if err := s.saveDatabase(s.database()); err != nil {
 		s.log.warn("storage/backend.go:80", "failed to save the database", "error", err.Error())
 	}
 }

@@ -19,19 +19,19 @@ import (
 //
 // Models etcd's maintenance and cluster services (server/etcdserver/api/v3rpc/maintenance.go and member.go, server.go,
 // v3.6).
-func (s *Server) maintain(call *serverCall, request any) {
+func (s *Server) serveMaintenance(call *serverCall, request any) {
 	switch r := request.(type) {
 	case *StatusRequest:
-		call.answer(s.status(), nil)
+		call.respond(s.status(), nil)
 	case *HashKVRequest:
 		hash, at, err := s.store.HashKV(r.Revision)
-		call.answer(&HashKVResponse{s.header(), hash, compactedAt(s.store), at}, storeError(err))
+		call.respond(&HashKVResponse{s.header(), hash, compactedAt(s.store), at}, storeError(err))
 	case *HashRequest:
-		call.answer(&HashResponse{s.header(), s.database().Hash()}, nil)
+		call.respond(&HashResponse{s.header(), s.database().Hash()}, nil)
 	case *DowngradeRequest:
-		s.reads.linearizable(readerFunc(func(err error) {
+		s.reads.enqueue(readWaiterFunc(func(err error) {
 			version := strings.TrimSuffix(s.cluster.version, ".0")
-			call.answer(&DowngradeResponse{s.header(), version}, cmp.Or(err, s.checkDowngrade(r)))
+			call.respond(&DowngradeResponse{s.header(), version}, cmp.Or(err, s.checkDowngrade(r)))
 		}))
 	case *AlarmRequest:
 		s.propose(r, call) // even listing alarms goes through raft
@@ -40,31 +40,31 @@ func (s *Server) maintain(call *serverCall, request any) {
 	case *SnapshotRequest:
 		db := s.database()
 		db.hashed = true
-		call.answer(&SnapshotResponse{s.header(), db, s.config.Version}, nil)
+		call.respond(&SnapshotResponse{s.header(), db, s.config.Version}, nil)
 	case *MoveLeaderRequest:
 		s.moveLeader(call, r)
 	case *MemberListRequest:
 		if r.Linearizable {
-			s.reads.linearizable(readerFunc(func(err error) {
-				call.answer(&MemberListResponse{s.header(), s.cluster.list()}, err)
+			s.reads.enqueue(readWaiterFunc(func(err error) {
+				call.respond(&MemberListResponse{s.header(), s.cluster.list()}, err)
 			}))
 			return
 		}
-		call.answer(&MemberListResponse{s.header(), s.cluster.list()}, nil)
+		call.respond(&MemberListResponse{s.header(), s.cluster.list()}, nil)
 	case *MemberAddRequest:
-		s.memberAdd(r, call.answer)
+		s.memberAdd(r, call.respond)
 	case *MemberRemoveRequest:
-		s.memberRemove(r, call.answer)
+		s.memberRemove(r, call.respond)
 	case *MemberUpdateRequest:
-		s.memberUpdate(r, call.answer)
+		s.memberUpdate(r, call.respond)
 	case *MemberPromoteRequest:
-		s.memberPromote(r, call.answer)
+		s.memberPromote(r, call.respond)
 	case *WatchProgressRequest:
 		s.watches.requestProgress(call)
 	case *HealthRequest:
-		s.health(r.Path, func(h *HealthResponse) { call.answer(h, nil) })
+		s.health(r.Path, func(h *HealthResponse) { call.respond(h, nil) })
 	default:
-		call.answer(nil, &Error{Unimplemented, "unknown method", false})
+		call.respond(nil, &Error{Unimplemented, "unknown method", false})
 	}
 }
 
@@ -102,25 +102,25 @@ func compactedAt(s *mvcc.Store) int64 {
 }
 
 func (s *Server) status() *StatusResponse {
-	s.commitDue()
+	s.commitIfDue()
 	r := &StatusResponse{Header: s.header(), Version: s.config.Version, StorageVersion: storageVersion(s.config.Version),
 		DBSize: s.store.Size(), DBSizeInUse: s.store.SizeInUse(), DBSizeQuota: s.config.QuotaBytes, Leader: s.lead,
 		RaftIndex: s.committed, RaftTerm: s.term, RaftAppliedIndex: s.applied, IsLearner: s.isLearner()}
 	// A new database reports storage version 3.5 until the storage version monitor first runs (etcdserver/server.go).
-	if s.joined && s.kernel.Now().Sub(s.started) < monitorVersionEvery && s.config.minor() >= 6 {
+	if s.joined && s.kernel.Now().Sub(s.started) < monitorVersionInterval && s.config.minor() >= 6 {
 		r.StorageVersion = "3.5.0"
 	}
 	if s.lead == etcdraft.None {
 		r.Errors = append(r.Errors, "etcdserver: no leader")
 	}
 	for _, a := range s.alarms {
-		r.Errors = append(r.Errors, "memberID:"+decimal(a.MemberID)+" alarm:"+a.Alarm.String()+" ")
+		r.Errors = append(r.Errors, "memberID:"+formatDecimal(a.MemberID)+" alarm:"+a.Alarm.String()+" ")
 	}
 	return r
 }
 
 // monitorVersionInterval is how often etcd's storage version monitor runs (etcdserver.monitorVersionInterval).
-const monitorVersionEvery = 5 * time.Second
+const monitorVersionInterval = 5 * time.Second
 
 // storageVersion returns the storage version for an etcd version, which is its minor release with patch 0.
 func storageVersion(version string) string {
@@ -138,10 +138,10 @@ const defragBandwidth = 100 << 20
 // defragment rewrites the database, blocking reads and applies on this member until it finishes.
 func (s *Server) defragment(call *serverCall) {
 	if s.blocked {
-		s.watches.later = append(s.watches.later, func() { s.defragment(call) })
+		s.watches.blockedReads = append(s.watches.blockedReads, func() { s.defragment(call) })
 		return
 	}
-	s.process.Stir()
+	s.process.Wake()
 	s.blocked = true
 	took := 10*time.Millisecond + time.Duration(s.store.SizeInUse())*time.Second/defragBandwidth
 	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
@@ -149,25 +149,25 @@ func (s *Server) defragment(call *serverCall) {
 		s.store.Defragment()
 		s.log.info("v3rpc/maintenance.go:125", "finished defragment")
 		s.unblock()
-		call.answer(&DefragmentResponse{s.header()}, nil)
+		call.respond(&DefragmentResponse{s.header()}, nil)
 	})
 }
 
 func (s *Server) moveLeader(call *serverCall, r *MoveLeaderRequest) {
 	if !s.isLeader() {
-		call.answer(nil, ErrNotLeader)
+		call.respond(nil, ErrNotLeader)
 		return
 	}
 	if m := s.cluster.members.find(r.TargetID); m == nil || m.IsLearner {
-		call.answer(nil, ErrBadLeaderTransferee)
+		call.respond(nil, ErrBadLeaderTransferee)
 		return
 	}
-	s.transferLead(r.TargetID, s.config.requestTimeout(), func(ok bool) {
+	s.transferLeadership(r.TargetID, s.config.requestTimeout(), func(ok bool) {
 		if !ok {
-			call.answer(nil, ErrTimeoutLeaderTransfer)
+			call.respond(nil, ErrTimeoutLeaderTransfer)
 			return
 		}
-		call.answer(&MoveLeaderResponse{s.header()}, nil)
+		call.respond(&MoveLeaderResponse{s.header()}, nil)
 	})
 }
 
@@ -175,19 +175,19 @@ func (s *Server) moveLeader(call *serverCall, r *MoveLeaderRequest) {
 var ErrTimeoutLeaderTransfer = etcdError(Unknown, "request timed out, leader transfer took too long")
 
 // transferLeadership transfers leadership to another member and polls for completion every heartbeat interval.
-func (s *Server) transferLead(to uint64, within time.Duration, done func(ok bool)) {
+func (s *Server) transferLeadership(to uint64, timeout time.Duration, done func(ok bool)) {
 	s.log.info("etcdserver/server.go:1257", "leadership transfer starting", "local-member-id", logline.ID(s.id),
 		"current-leader-member-id", logline.ID(s.lead), "transferee-member-id", logline.ID(to))
 	began := s.kernel.Now()
 	func() {
-		defer s.catch()
+		defer s.recoverRaftPanic()
 		s.node.TransferLeader(to)
 		s.advance()
 	}()
 	if !s.scope.Alive() {
 		return
 	}
-	s.retryUntil(s.kernel.Now().Add(within), s.config.Heartbeat, func() bool {
+	s.retryUntil(s.kernel.Now().Add(timeout), s.config.Heartbeat, func() bool {
 		if s.lead != to {
 			return false
 		}
@@ -201,13 +201,13 @@ func (s *Server) transferLead(to uint64, within time.Duration, done func(ok bool
 // longestConnected returns the voting peer that has been connected the longest, or 0 if there is none.
 func (s *Server) longestConnected() (id uint64) {
 	var since sim.Time
-	for _, x := range s.peers.order {
+	for _, x := range s.peers.list {
 		m := s.cluster.members.find(x.id)
-		if m == nil || m.IsLearner || x.since < 0 {
+		if m == nil || m.IsLearner || x.activeSince < 0 {
 			continue
 		}
-		if id == 0 || x.since < since {
-			id, since = x.id, x.since
+		if id == 0 || x.activeSince < since {
+			id, since = x.id, x.activeSince
 		}
 	}
 	return id
@@ -232,11 +232,11 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 			return
 		}
 		wanted, peers := s.cluster.voters(), "all"
-		if wanted > 1 && atLeast(s.config.Version, 6, 14) { // the new member counts as down, but only a quorum has to be connected
+		if wanted > 1 && versionAtLeast(s.config.Version, 6, 14) { // the new member counts as down, but only a quorum has to be connected
 			wanted, peers = (wanted+1)/2+1, "majority"
 		}
 		if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval)) < wanted {
-			s.refuseUnhealthy(reply, "add", peers, fmt.Sprintf("{ID:%x RaftAttributes:{PeerURLs:%v} "+
+			s.rejectUnhealthy(reply, "add", peers, fmt.Sprintf("{ID:%x RaftAttributes:{PeerURLs:%v} "+
 				"Attributes:{Name: ClientURLs:[]}}", m.ID, m.PeerURLs))
 			return
 		}
@@ -252,7 +252,7 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 
 // rejectUnhealthy rejects a request to add or remove a member because too few peers have been connected for long
 // enough.
-func (s *Server) refuseUnhealthy(reply func(any, error), verb, peers, member string) {
+func (s *Server) rejectUnhealthy(reply func(any, error), verb, peers, member string) {
 	s.log.warn("etcdserver/server.go:1433", "rejecting member "+verb+" request; local member has not been connected to "+
 		peers+" peers, reconfigure breaks active quorum", "local-member-id", logline.ID(s.id), "requested-member-"+verb,
 		member, "error", ErrUnhealthy.Error())
@@ -266,7 +266,7 @@ func (s *Server) configure(reply func(any, error), kind pb.ConfChangeType, about
 	if kind != pb.ConfChangeRemoveNode {
 		cc.Context = encodeContext(about)
 	}
-	s.proposeConfChange(cc, answerFunc(func(response any, err error) {
+	s.proposeConfChange(cc, responderFunc(func(response any, err error) {
 		if err != nil {
 			reply(nil, err)
 			return
@@ -275,7 +275,9 @@ func (s *Server) configure(reply func(any, error), kind pb.ConfChangeType, about
 	}))
 }
 
-func (s *Server) changed(list []Member) any { return &MemberChangeResponse{s.header(), list} }
+func (s *Server) memberChangeResponse(list []Member) any {
+	return &MemberChangeResponse{s.header(), list}
+}
 
 func (s *Server) memberRemove(r *MemberRemoveRequest, reply func(any, error)) {
 	m := s.cluster.members.find(r.ID)
@@ -285,16 +287,16 @@ func (s *Server) memberRemove(r *MemberRemoveRequest, reply func(any, error)) {
 			return
 		}
 		x := s.peers.find(r.ID)
-		down := r.ID != s.id && (x == nil || x.since < 0)
+		down := r.ID != s.id && (x == nil || x.activeSince < 0)
 		if !down {
 			voters := s.cluster.voters()
 			if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval))-1 < 1+(voters-1)/2 {
-				s.refuseUnhealthy(reply, "remove", "all", logline.ID(r.ID))
+				s.rejectUnhealthy(reply, "remove", "all", logline.ID(r.ID))
 				return
 			}
 		}
 	}
-	s.configure(reply, pb.ConfChangeRemoveNode, memberContext{Member: Member{ID: r.ID}}, s.changed)
+	s.configure(reply, pb.ConfChangeRemoveNode, memberContext{Member: Member{ID: r.ID}}, s.memberChangeResponse)
 }
 
 func (s *Server) memberUpdate(r *MemberUpdateRequest, reply func(any, error)) {
@@ -305,11 +307,11 @@ func (s *Server) memberUpdate(r *MemberUpdateRequest, reply func(any, error)) {
 	}
 	updated := *m
 	updated.PeerURLs = slices.Clone(r.PeerURLs)
-	s.configure(reply, pb.ConfChangeUpdateNode, memberContext{Member: updated}, s.changed)
+	s.configure(reply, pb.ConfChangeUpdateNode, memberContext{Member: updated}, s.memberChangeResponse)
 }
 
 // learnerReadyPercent is the share of the leader's log that a learner needs before promotion (readyPercentThreshold).
-const learnerReady = 90
+const learnerReadyPercent = 90
 
 // memberPromote promotes a learner to a voting member. Followers forward the request, since only the leader knows the
 // learner's progress.
@@ -324,7 +326,7 @@ func (s *Server) memberPromote(r *MemberPromoteRequest, reply func(any, error)) 
 		return
 	}
 	if !s.isLeader() {
-		s.peers.request(s.lead, r, reply)
+		s.peers.forwardToLeader(s.lead, r, reply)
 		return
 	}
 	if !s.learnerCaughtUp(r.ID) {
@@ -335,16 +337,16 @@ func (s *Server) memberPromote(r *MemberPromoteRequest, reply func(any, error)) 
 		reply(nil, ErrMemberNotEnoughStarted)
 		return
 	}
-	s.configure(reply, pb.ConfChangeAddNode, memberContext{Member: *m, IsPromote: true}, s.changed)
+	s.configure(reply, pb.ConfChangeAddNode, memberContext{Member: *m, IsPromote: true}, s.memberChangeResponse)
 }
 
 func (s *Server) learnerCaughtUp(id uint64) bool {
 	progress := s.node.Status().Progress
 	learner, ok := progress[id]
-	return ok && learner.Match*100 >= progress[s.id].Match*learnerReady
+	return ok && learner.Match*100 >= progress[s.id].Match*learnerReadyPercent
 }
 
-func decimal(n uint64) string {
+func formatDecimal(n uint64) string {
 	var b [20]byte
 	i := len(b)
 	for {

@@ -17,7 +17,7 @@ import (
 func memberID(peerURLs []string, token string) uint64 {
 	sorted := slices.Clone(peerURLs)
 	sort.Strings(sorted)
-	return firstBytes([]byte(strings.Join(sorted, "") + token))
+	return hashToID([]byte(strings.Join(sorted, "") + token))
 }
 
 // addedMemberID derives the ID of a member added at run time from its peer URLs and the current time, so that it is
@@ -34,10 +34,10 @@ func clusterID(members []uint64) uint64 {
 	for _, id := range sorted {
 		b = binary.BigEndian.AppendUint64(b, id)
 	}
-	return firstBytes(b)
+	return hashToID(b)
 }
 
-func firstBytes(b []byte) uint64 {
+func hashToID(b []byte) uint64 {
 	sum := sha1.Sum(b)
 	return binary.BigEndian.Uint64(sum[:8])
 }
@@ -58,7 +58,7 @@ func parseInitialCluster(list string) (map[string][]string, error) {
 // membership is a member's view of the cluster's members, like etcd's RaftCluster.
 type membership struct {
 	id      uint64 // the cluster ID
-	members roster
+	members memberList
 	removed map[uint64]bool
 	version string // the cluster version
 	changes int
@@ -67,10 +67,10 @@ type membership struct {
 func newMembership() *membership { return &membership{removed: map[uint64]bool{}} }
 
 // memberList is a list of members sorted by ID, the order in which etcdctl member list prints them.
-type roster []*Member
+type memberList []*Member
 
 // find returns the member with the given ID, or nil if there is none.
-func (r roster) find(id uint64) *Member {
+func (r memberList) find(id uint64) *Member {
 	for _, m := range r {
 		if m.ID == id {
 			return m
@@ -80,7 +80,7 @@ func (r roster) find(id uint64) *Member {
 }
 
 // put adds a member, replacing any with the same ID.
-func (r *roster) put(m *Member) {
+func (r *memberList) put(m *Member) {
 	i, found := slices.BinarySearchFunc(*r, m, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	if !found {
 		*r = slices.Insert(*r, i, m)
@@ -89,7 +89,7 @@ func (r *roster) put(m *Member) {
 }
 
 // remove removes the member with the given ID, if there is one.
-func (r *roster) remove(id uint64) {
+func (r *memberList) remove(id uint64) {
 	*r = slices.DeleteFunc(*r, func(m *Member) bool { return m.ID == id })
 }
 

@@ -14,7 +14,7 @@ import (
 // view of its process.
 
 // DatabaseInUse reports whether a member running on m has locked the database file at path.
-func InUse(m *hardware.Machine, path string) bool {
+func DatabaseInUse(m *hardware.Machine, path string) bool {
 	for _, p := range m.Processes() {
 		if s, ok := p.View().(*Server); ok && s.config.dbPath() == path {
 			return true
@@ -47,24 +47,24 @@ func (s *Server) Role() string {
 
 // ElectionTimeout returns how long the member waits to hear from a leader before it campaigns. It is randomized for
 // each term.
-func (s *Server) Patience() time.Duration {
-	return time.Duration(*s.elections.randomized) * s.config.Heartbeat
+func (s *Server) ElectionTimeout() time.Duration {
+	return time.Duration(*s.electionTimer.randomized) * s.config.Heartbeat
 }
 
 // ElectionDeadline returns when the member will campaign unless it hears from a leader first. It is 0 while heartbeats
 // are arriving, and for leaders and learners.
-func (s *Server) Stands() sim.Time { return s.stands }
+func (s *Server) ElectionDeadline() sim.Time { return s.electionDeadline }
 
 // updateElectionDeadline recomputes the member's election deadline after a tick.
-func (s *Server) lookAtTimer() {
-	const silence = 2 // ticks tolerated without a heartbeat, which normally arrives every tick
-	var stands sim.Time
-	hears := *s.elections.state == etcdraft.StateFollower && *s.elections.elapsed <= silence
+func (s *Server) updateElectionDeadline() {
+	const maxQuietTicks = 2 // ticks tolerated without a heartbeat, which normally arrives every tick
+	var deadline sim.Time
+	hears := *s.electionTimer.state == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
 	if !s.isLeader() && !s.isLearner() && !hears {
-		stands = s.tickedAt.Add(time.Duration(s.elections.left()) * s.config.Heartbeat)
+		deadline = s.tickedAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.Heartbeat)
 	}
-	if stands != s.stands {
-		s.stands = stands
+	if deadline != s.electionDeadline {
+		s.electionDeadline = deadline
 		s.process.Changed()
 	}
 }
@@ -120,7 +120,7 @@ func (s *Server) EachMember(do func(*Member)) {
 func (s *Server) Serving() bool { return s.serving.ready && !s.serving.draining }
 
 // LeaderChanges returns how many leaders the member has seen.
-func (s *Server) LeaderChanges() int { return s.newTerms }
+func (s *Server) LeaderChanges() int { return s.leaderChanges }
 
 // Watchers returns the number of open watches.
 func (s *Server) Watchers() int { return s.store.Watchers() }

@@ -18,51 +18,51 @@ import (
 // Models etcd's rafthttp (server/etcdserver/api/rafthttp, v3.6): each member dials every other member and reads that
 // member's messages from the connection, so each pair has two streams. While a stream is down, messages are posted
 // through the pipeline. Leaves out: the separate version 2 message stream.
-type peers struct {
+type peerTransport struct {
 	server  *Server
-	order   []*peer // the peers, sorted by ID
-	initial roster  // members known at startup, used until the raft log provides the membership
-	remotes []*peer // senders that are not known members; see route
+	list    []*peer    // the peers, sorted by ID
+	initial memberList // members known at startup, used until the raft log provides the membership
+	remotes []*peer    // senders that are not known members; see route
 }
 
 // peer is the connection state for one other member.
 type peer struct {
-	id        uint64
-	urls      []string
-	next      int            // index of the URL to dial next
-	in        *hardware.Conn // the stream that we dialed, on which the peer sends to us
-	out       *hardware.Conn // the stream that the peer dialed, on which we send to it
-	dialing   bool
-	cancel    func()
-	retry     sim.Timer
-	leaving   bool     // the peer was removed from the cluster and is about to be dropped
-	gone      bool     // the peer has been dropped
-	since     sim.Time // when both streams became established; -1 if either is down
-	sent      sim.Time
-	told      acknowledged // the last append acknowledgment sent to the peer on this stream
-	drifted   sim.Time     // when the last clock drift warning was logged
-	posting   int          // number of messages in flight through the pipeline
-	complaint string       // the last rejection status that was logged
-	dialError error        // error from the most recent dial, for logging
-	probed    sim.Time
+	id               uint64
+	urls             []string
+	nextURL          int            // index of the URL to dial next
+	in               *hardware.Conn // the stream that we dialed, on which the peer sends to us
+	out              *hardware.Conn // the stream that the peer dialed, on which we send to it
+	dialing          bool
+	cancel           func()
+	retry            sim.Timer
+	leaving          bool     // the peer was removed from the cluster and is about to be dropped
+	dropped          bool     // the peer has been dropped
+	activeSince      sim.Time // when both streams became established; -1 if either is down
+	lastSent         sim.Time
+	lastAck          appendAck // the last append acknowledgment sent to the peer on this stream
+	lastDriftWarning sim.Time  // when the last clock drift warning was logged
+	postsInFlight    int       // number of messages in flight through the pipeline
+	lastRejection    string    // the last rejection status that was logged
+	dialError        error     // error from the most recent dial, for logging
+	lastProbeWarning sim.Time
 }
 
 // appendAck is the content of a follower's MsgAppResp, together with its commit index at the time.
-type acknowledged struct{ term, index, committed uint64 }
+type appendAck struct{ term, index, committed uint64 }
 
 // isRedundantAck reports whether m only acknowledges a new commit index from the leader. Such responses are a fifth of
 // all messages, and raft ignores them. A repeated response without a new commit index is not redundant, because a
 // leader that is probing the follower waits for it.
-func (x *peer) repeats(m *pb.Message, committed uint64) bool {
+func (x *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
 	if m.GetType() != pb.MsgAppResp {
 		return false
 	}
 	if m.GetReject() { // the leader is searching for where the logs diverge and needs the next acknowledgment
-		x.told = acknowledged{}
+		x.lastAck = appendAck{}
 		return false
 	}
-	was, now := x.told, acknowledged{m.GetTerm(), m.GetIndex(), committed}
-	x.told = now
+	was, now := x.lastAck, appendAck{m.GetTerm(), m.GetIndex(), committed}
+	x.lastAck = now
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }
 
@@ -75,14 +75,14 @@ type (
 	}
 	// peerRejection is an HTTP error response to a peer: 412 for the wrong cluster or member, 410 for a removed member,
 	// and 404 for a member that is not known yet.
-	refusal struct {
+	peerRejection struct {
 		status  int
 		cluster uint64
 	}
 	linkHeartbeat struct{}
 	// membersRequest represents GET /members.
-	membersRequest struct{}
-	membersAnswer  struct{ cluster *membership }
+	membersRequest  struct{}
+	membersResponse struct{ cluster *membership }
 	// snapshotPost represents POST /raft/snapshot: a MsgSnap together with the database.
 	snapshotPost struct {
 		message *pb.Message
@@ -96,18 +96,18 @@ type (
 		urls    []string // the sender's peer URLs
 	}
 	// peerRequest forwards a request that only the leader can serve. The reply is a peerResponse.
-	peerRequest struct{ request any }
-	peerAnswer  struct {
+	peerRequest  struct{ request any }
+	peerResponse struct {
 		response any
 		err      error
 	}
-	posted struct{}
+	postAck struct{}
 )
 
-var heartbeatOfLink = &linkHeartbeat{}
+var linkHeartbeatMessage = &linkHeartbeat{}
 
 // update reconciles the peers with the membership, dialing new members and dropping removed ones.
-func (p *peers) update() {
+func (p *peerTransport) update() {
 	s := p.server
 	known := s.cluster.members
 	if len(known) == 0 {
@@ -121,9 +121,9 @@ func (p *peers) update() {
 			x.urls = m.PeerURLs
 			continue
 		}
-		p.add(&peer{id: m.ID, urls: m.PeerURLs, since: -1})
+		p.add(&peer{id: m.ID, urls: m.PeerURLs, activeSince: -1})
 	}
-	for _, x := range p.order {
+	for _, x := range p.list {
 		if s.cluster.removed[x.id] && !x.leaving {
 			// Defer the removal until the current messages are sent, so that the removed member learns that its removal is
 			// committed.
@@ -134,8 +134,8 @@ func (p *peers) update() {
 }
 
 // find returns the peer with the given ID, or nil if there is none.
-func (p *peers) find(id uint64) *peer {
-	for _, x := range p.order {
+func (p *peerTransport) find(id uint64) *peer {
+	for _, x := range p.list {
 		if x.id == id {
 			return x
 		}
@@ -143,18 +143,18 @@ func (p *peers) find(id uint64) *peer {
 	return nil
 }
 
-func (p *peers) add(x *peer) {
-	p.order = append(p.order, x)
+func (p *peerTransport) add(x *peer) {
+	p.list = append(p.list, x)
 	p.server.log.info("rafthttp/transport.go:317", "added remote peer", "local-member-id", logline.ID(p.server.id),
 		"remote-peer-id", logline.ID(x.id), "remote-peer-urls", x.urls)
-	sort.Slice(p.order, func(i, j int) bool { return p.order[i].id < p.order[j].id })
+	sort.Slice(p.list, func(i, j int) bool { return p.list[i].id < p.list[j].id })
 	p.dial(x)
 }
 
 // remove drops a peer. Its connections are closed after a delay, so that it can still learn of its removal.
-func (p *peers) remove(x *peer) {
-	x.gone = true
-	p.order = slices.DeleteFunc(p.order, func(other *peer) bool { return other == x })
+func (p *peerTransport) remove(x *peer) {
+	x.dropped = true
+	p.list = slices.DeleteFunc(p.list, func(other *peer) bool { return other == x })
 	x.retry.Stop()
 	if x.cancel != nil {
 		x.cancel()
@@ -169,48 +169,48 @@ func (p *peers) remove(x *peer) {
 }
 
 // dial opens the stream on which a peer sends to us.
-func (p *peers) dial(x *peer) {
+func (p *peerTransport) dial(x *peer) {
 	s := p.server
-	if x.dialing || x.in != nil || x.gone || len(x.urls) == 0 {
+	if x.dialing || x.in != nil || x.dropped || len(x.urls) == 0 {
 		return
 	}
 	x.dialing = true
 	x.retry.Stop()
-	url := x.urls[x.next%len(x.urls)]
+	url := x.urls[x.nextURL%len(x.urls)]
 	// The timeout is 1 s plus the election timeout, as in config.ServerConfig.PeerDialTimeout.
 	x.cancel = s.process.Dial(url, s.config.Election+dialBase, func(c *hardware.Conn, err error) {
 		x.dialing, x.cancel = false, nil
 		if x.dialError = err; err != nil {
-			x.next++
+			x.nextURL++
 			p.retryLater(x)
 			return
 		}
-		x.in, x.told = c, acknowledged{} // resend the next acknowledgment, since the leader may have marked us unreachable
+		x.in, x.lastAck = c, appendAck{} // resend the next acknowledgment, since the leader may have marked us unreachable
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
-		c.OnClose(func(err error) { p.lostIn(x, c, err) })
+		c.OnClose(func(err error) { p.onInboundLost(x, c, err) })
 		c.Send(&streamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs})
 	})
 }
 
-func (p *peers) retryLater(x *peer) {
+func (p *peerTransport) retryLater(x *peer) {
 	x.retry = p.server.scope.After(dialRetry, "dial peer", func() { p.dial(x) })
 }
 
-func (p *peers) lostIn(x *peer, c *hardware.Conn, why error) {
+func (p *peerTransport) onInboundLost(x *peer, c *hardware.Conn, why error) {
 	if x.in != c {
 		return
 	}
 	x.in = nil
-	p.inactive(x, why)
+	p.markInactive(x, why)
 	p.retryLater(x)
 }
 
 // streamMsgApp is the name of the peer stream in etcd's log messages.
 const streamMsgApp = "stream MsgApp v2"
 
-func (p *peers) inactive(x *peer, why error) {
-	if x.since >= 0 {
-		x.since = -1
+func (p *peerTransport) markInactive(x *peer, why error) {
+	if x.activeSince >= 0 {
+		x.activeSince = -1
 		p.server.log.warn("rafthttp/stream.go:420", "lost TCP streaming connection with remote peer", "stream-reader-type",
 			streamMsgApp, "local-member-id", logline.ID(p.server.id), "remote-peer-id", logline.ID(x.id), "error", why.Error())
 		p.server.log.warn("rafthttp/peer_status.go:66", "peer became inactive (message send to peer failed)", "peer-id",
@@ -218,9 +218,9 @@ func (p *peers) inactive(x *peer, why error) {
 	}
 }
 
-func (p *peers) active(x *peer) {
-	if x.in != nil && x.out != nil && x.since < 0 {
-		x.since = p.server.kernel.Now()
+func (p *peerTransport) markActive(x *peer) {
+	if x.in != nil && x.out != nil && x.activeSince < 0 {
+		x.activeSince = p.server.kernel.Now()
 		p.server.log.info("rafthttp/peer_status.go:53", "peer became active", "peer-id", logline.ID(x.id))
 		p.server.log.info("rafthttp/stream.go:411", "established TCP streaming connection with remote peer",
 			"stream-reader-type", streamMsgApp, "local-member-id", logline.ID(p.server.id), "remote-peer-id", logline.ID(x.id))
@@ -228,27 +228,27 @@ func (p *peers) active(x *peer) {
 }
 
 // receive handles a message on a stream that we dialed.
-func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
+func (p *peerTransport) receive(x *peer, c *hardware.Conn, msg any) {
 	s := p.server
 	switch m := msg.(type) {
 	case *pb.Message:
-		if x.gone || m.GetTo() != s.id {
+		if x.dropped || m.GetTo() != s.id {
 			return
 		}
-		if x.since < 0 {
-			p.active(x)
+		if x.activeSince < 0 {
+			p.markActive(x)
 		}
 		p.process(m)
 	case *linkHeartbeat: // two followers exchange nothing but link heartbeats
-		if x.since < 0 && !x.gone {
-			p.active(x)
+		if x.activeSince < 0 && !x.dropped {
+			p.markActive(x)
 		}
-	case *leaderRests:
+	case *quiesceNotice:
 		if x.id == s.lead {
-			s.rest.begin()
+			s.quiescence.tryQuiesce()
 		}
-	case *refusal:
-		p.refused(x, m)
+	case *peerRejection:
+		p.onRejected(x, m)
 		if x.in == c {
 			x.in = nil
 			p.retryLater(x)
@@ -258,10 +258,10 @@ func (p *peers) receive(x *peer, c *hardware.Conn, msg any) {
 }
 
 // process passes a message to raft, unless the sender has been removed.
-func (p *peers) process(m *pb.Message) {
+func (p *peerTransport) process(m *pb.Message) {
 	s := p.server
 	if m.GetFrom() == s.lead {
-		s.heardAt = s.kernel.Now()
+		s.lastLeaderContact = s.kernel.Now()
 	}
 	if s.cluster.removed[m.GetFrom()] {
 		return
@@ -269,14 +269,14 @@ func (p *peers) process(m *pb.Message) {
 	s.step(m)
 }
 
-func (p *peers) refused(x *peer, r *refusal) {
+func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 	s := p.server
 	switch r.status {
 	case 410:
-		s.removed()
+		s.exitAfterRemoval()
 	case 412:
-		if x.complaint != "412" && r.cluster != s.cluster.id {
-			x.complaint = "412"
+		if x.lastRejection != "412" && r.cluster != s.cluster.id {
+			x.lastRejection = "412"
 			s.log.warn("rafthttp/stream.go:653", "request sent was ignored by remote peer due to cluster ID mismatch",
 				"remote-peer-id", logline.ID(x.id), "remote-peer-cluster-id", logline.ID(r.cluster), "local-member-id",
 				logline.ID(s.id), "local-member-cluster-id", logline.ID(s.cluster.id), "error", "cluster ID mismatch")
@@ -287,27 +287,27 @@ func (p *peers) refused(x *peer, r *refusal) {
 }
 
 // accept serves a connection on the peer port.
-func (p *peers) accept(c *hardware.Conn) {
+func (p *peerTransport) accept(c *hardware.Conn) {
 	c.OnMessage(func(msg any) {
 		switch m := msg.(type) {
 		case *streamRequest:
 			p.serveStream(c, m)
 		case *membersRequest:
-			c.Send(&membersAnswer{p.knownCluster()})
+			c.Send(&membersResponse{p.knownCluster()})
 		case *snapshotPost:
-			p.takeSnapshot(c, m)
+			p.handleSnapshotPost(c, m)
 		case *messagePost:
-			p.takeMessage(c, m)
+			p.handleMessagePost(c, m)
 		case *clientHello:
 			c.Send(&notGRPC{})
 		case *peerRequest:
-			p.answer(m.request, func(response any, err error) { c.Send(&peerAnswer{response, err}) })
+			p.serveForwarded(m.request, func(response any, err error) { c.Send(&peerResponse{response, err}) })
 		}
 	})
 }
 
 // serveForwarded serves a request that a peer forwarded because only the leader can handle it.
-func (p *peers) answer(request any, reply func(any, error)) {
+func (p *peerTransport) serveForwarded(request any, reply func(any, error)) {
 	s := p.server
 	if r, ok := request.(*MemberPromoteRequest); ok && s.isLeader() {
 		s.memberPromote(r, reply)
@@ -317,11 +317,11 @@ func (p *peers) answer(request any, reply func(any, error)) {
 		reply(nil, ErrNotLeader)
 		return
 	}
-	reply(s.lessor.local(request))
+	reply(s.lessor.serveLocally(request))
 }
 
 // knownCluster returns the membership for a GET /members response.
-func (p *peers) knownCluster() *membership {
+func (p *peerTransport) knownCluster() *membership {
 	known := p.server.cluster.clone()
 	if len(known.members) == 0 {
 		known.members = slices.Clone(p.initial)
@@ -329,7 +329,7 @@ func (p *peers) knownCluster() *membership {
 	return known
 }
 
-func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
+func (p *peerTransport) serveStream(c *hardware.Conn, r *streamRequest) {
 	s := p.server
 	switch {
 	case r.cluster != s.cluster.id:
@@ -338,15 +338,15 @@ func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
 			"local-member-server-minimum-cluster-version", "3.0.0", "remote-peer-server-name", logline.ID(r.from),
 			"remote-peer-server-version", s.config.Version, "remote-peer-server-minimum-cluster-version", "3.0.0",
 			"remote-peer-cluster-id", logline.ID(r.cluster))
-		c.Send(&refusal{412, s.cluster.id})
+		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	case s.cluster.removed[r.from]:
 		s.log.warn("rafthttp/http.go:405", "rejected stream from remote peer because it was removed", "local-member-id",
 			logline.ID(s.id), "remote-peer-id-stream-handler", logline.ID(s.id), "remote-peer-id-from", logline.ID(r.from))
-		c.Send(&refusal{410, s.cluster.id})
+		c.Send(&peerRejection{410, s.cluster.id})
 		return
 	case r.to != s.id:
-		c.Send(&refusal{412, s.cluster.id})
+		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	}
 	x := p.find(r.from)
@@ -354,26 +354,26 @@ func (p *peers) serveStream(c *hardware.Conn, r *streamRequest) {
 		s.log.warn("rafthttp/http.go:424", "failed to find remote peer in cluster", "local-member-id", logline.ID(s.id),
 			"remote-peer-id-stream-handler", logline.ID(s.id), "remote-peer-id-from", logline.ID(r.from), "cluster-id",
 			logline.ID(s.cluster.id))
-		c.Send(&refusal{404, s.cluster.id})
+		c.Send(&peerRejection{404, s.cluster.id})
 		return
 	}
 	if old := x.out; old != nil {
 		x.out = nil
 		old.Close()
 	}
-	x.out, x.sent, x.told = c, s.kernel.Now(), acknowledged{}
+	x.out, x.lastSent, x.lastAck = c, s.kernel.Now(), appendAck{}
 	c.OnClose(func(err error) {
 		if x.out == c {
 			x.out = nil
-			p.inactive(x, err)
+			p.markInactive(x, err)
 		}
 	})
-	p.active(x)
+	p.markActive(x)
 	p.dial(x) // the peer is up, so dial back without waiting for the retry timer
 }
 
 // send sends raft messages to their peers. A message that cannot be sent is dropped and reported to raft.
-func (p *peers) send(messages []*pb.Message) {
+func (p *peerTransport) send(messages []*pb.Message) {
 	s := p.server
 	var newestAppResp *pb.Message
 	for _, m := range messages {
@@ -389,7 +389,7 @@ func (p *peers) send(messages []*pb.Message) {
 		if x == nil {
 			continue
 		}
-		if x.repeats(m, s.committed) && x.out != nil {
+		if x.isRedundantAck(m, s.committed) && x.out != nil {
 			x.out.SendIdle()
 			continue
 		}
@@ -399,24 +399,24 @@ func (p *peers) send(messages []*pb.Message) {
 		case x.out == nil:
 			p.postMessage(x, m)
 		default:
-			x.sent = s.kernel.Now()
+			x.lastSent = s.kernel.Now()
 			x.out.Send(m)
 		}
 	}
 }
 
 // keepAlive sends link heartbeats on idle streams and closes streams that have received nothing for 5 s.
-func (p *peers) keepAlive() {
+func (p *peerTransport) keepAlive() {
 	now := p.server.kernel.Now()
-	for _, x := range p.order {
+	for _, x := range p.list {
 		p.server.logProbe(x, now)
-		if x.out != nil && now.Sub(x.sent) >= connReadTimeout/3 {
-			x.sent = now
-			x.out.Send(heartbeatOfLink)
+		if x.out != nil && now.Sub(x.lastSent) >= connReadTimeout/3 {
+			x.lastSent = now
+			x.out.Send(linkHeartbeatMessage)
 		}
-		if c := x.in; c != nil && now.Sub(max(c.Received(), p.server.rest.ended)) >= connReadTimeout {
+		if c := x.in; c != nil && now.Sub(max(c.Received(), p.server.quiescence.resumedAt)) >= connReadTimeout {
 			c.Close()
-			p.lostIn(x, c, errReadTimeout)
+			p.onInboundLost(x, c, errReadTimeout)
 		}
 	}
 }
@@ -427,7 +427,7 @@ var (
 )
 
 // forwardToLeader forwards a request that only the leader can serve.
-func (p *peers) request(leader uint64, request any, done func(any, error)) {
+func (p *peerTransport) forwardToLeader(leader uint64, request any, done func(any, error)) {
 	x := p.find(leader)
 	if x == nil || len(x.urls) == 0 {
 		p.server.scope.After(0, "no peer", func() { done(nil, errNoPeer) })
@@ -438,27 +438,27 @@ func (p *peers) request(leader uint64, request any, done func(any, error)) {
 			done(nil, err)
 			return
 		}
-		a := answer.(*peerAnswer)
+		a := answer.(*peerResponse)
 		done(a.response, a.err)
 	})
 }
 
 // isActiveSince reports whether both streams to a member have been up since the given time.
-func (p *peers) activeSince(id uint64, since sim.Time) bool {
+func (p *peerTransport) isActiveSince(id uint64, since sim.Time) bool {
 	x := p.find(id)
-	return x != nil && x.since >= 0 && x.since <= since
+	return x != nil && x.activeSince >= 0 && x.activeSince <= since
 }
 
 // connectedSince counts the voting members, including this one, that have been connected since the given time.
-func (p *peers) connectedSince(since sim.Time) (n int) {
+func (p *peerTransport) connectedSince(since sim.Time) (n int) {
 	for _, m := range p.server.cluster.members {
-		if !m.IsLearner && (m.ID == p.server.id || p.activeSince(m.ID, since)) {
+		if !m.IsLearner && (m.ID == p.server.id || p.isActiveSince(m.ID, since)) {
 			n++
 		}
 	}
 	return n
 }
 
-func (p *peers) quorumSince(since sim.Time) bool {
+func (p *peerTransport) quorumSince(since sim.Time) bool {
 	return p.connectedSince(since) >= p.server.cluster.voters()/2+1
 }

@@ -21,33 +21,33 @@ import (
 const connPerPipeline = 4
 
 // postMessage sends a message through the pipeline, for use when there is no stream.
-func (p *peers) postMessage(x *peer, m *pb.Message) {
+func (p *peerTransport) postMessage(x *peer, m *pb.Message) {
 	s := p.server
-	if x.posting >= connPerPipeline || len(x.urls) == 0 {
+	if x.postsInFlight >= connPerPipeline || len(x.urls) == 0 {
 		s.node.ReportUnreachable(x.id)
 		return
 	}
-	x.posting++
+	x.postsInFlight++
 	post := &messagePost{m, s.cluster.id, s.config.AdvertisePeerURLs}
-	p.post(x.urls[x.next%len(x.urls)], post, func(answer any, err error) {
-		defer s.catch()
-		x.posting--
-		if _, ok := answer.(*posted); !ok || err != nil {
+	p.post(x.urls[x.nextURL%len(x.urls)], post, func(answer any, err error) {
+		defer s.recoverRaftPanic()
+		x.postsInFlight--
+		if _, ok := answer.(*postAck); !ok || err != nil {
 			s.node.ReportUnreachable(x.id)
 			s.advance()
 		}
 	})
 }
 
-func (p *peers) takeMessage(c *hardware.Conn, post *messagePost) {
+func (p *peerTransport) handleMessagePost(c *hardware.Conn, post *messagePost) {
 	s := p.server
 	if post.cluster != s.cluster.id || post.message.GetTo() != s.id {
-		c.Send(&refusal{412, s.cluster.id})
+		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	}
-	c.Send(&posted{})
+	c.Send(&postAck{})
 	if from := post.message.GetFrom(); p.route(from) == nil && !s.cluster.removed[from] {
-		p.remotes = append(p.remotes, &peer{id: from, urls: post.urls, since: -1})
+		p.remotes = append(p.remotes, &peer{id: from, urls: post.urls, activeSince: -1})
 	}
 	p.process(post.message)
 }
@@ -55,7 +55,7 @@ func (p *peers) takeMessage(c *hardware.Conn, post *messagePost) {
 // route returns the peer or remote with the given ID, or nil if there is none. A remote is a sender that this member
 // does not know; replies to it go through the pipeline (rafthttp/remote.go). This is how a member that has lost its
 // data catches up.
-func (p *peers) route(id uint64) *peer {
+func (p *peerTransport) route(id uint64) *peer {
 	if x := p.find(id); x != nil {
 		return x
 	}
@@ -68,13 +68,13 @@ func (p *peers) route(id uint64) *peer {
 }
 
 // post sends one request on a new connection and calls done with the response or an error.
-func (p *peers) post(url string, msg any, done func(any, error)) {
+func (p *peerTransport) post(url string, msg any, done func(any, error)) {
 	s := p.server
 	postTo(s.process, url, s.config.Election+dialBase, msg, done)
 }
 
 // postTo dials url, sends one message and calls done with the response, or with an error if the timeout expires.
-func postTo(process *hardware.Process, url string, within time.Duration, msg any, done func(any, error)) {
+func postTo(process *hardware.Process, url string, timeout time.Duration, msg any, done func(any, error)) {
 	var conn *hardware.Conn
 	answered := false
 	finish := func(answer any, err error) {
@@ -87,8 +87,8 @@ func postTo(process *hardware.Process, url string, within time.Duration, msg any
 		}
 		done(answer, err)
 	}
-	deadline := process.Scope().After(within, "post", func() { finish(nil, sim.ErrTimeout) })
-	process.Dial(url, within, func(c *hardware.Conn, err error) {
+	deadline := process.Scope().After(timeout, "post", func() { finish(nil, sim.ErrTimeout) })
+	process.Dial(url, timeout, func(c *hardware.Conn, err error) {
 		if err != nil {
 			deadline.Stop()
 			finish(nil, err)
@@ -112,7 +112,7 @@ func postTo(process *hardware.Process, url string, within time.Duration, msg any
 }
 
 // postSnapshot sends the current database to a lagging peer, replacing the snapshot metadata in raft's message.
-func (p *peers) postSnapshot(x *peer, m *pb.Message) {
+func (p *peerTransport) postSnapshot(x *peer, m *pb.Message) {
 	s := p.server
 	db := s.database()
 	m.Snapshot = &pb.Snapshot{Metadata: db.metadata()}
@@ -125,9 +125,9 @@ func (p *peers) postSnapshot(x *peer, m *pb.Message) {
 	transfer := time.Duration(db.Size()) * time.Second / snapshotBandwidth
 	s.scope.After(transfer, "snapshot transfer", func() {
 		p.post(x.urls[0], &snapshotPost{m, db, s.cluster.id}, func(answer any, err error) {
-			defer s.catch()
+			defer s.recoverRaftPanic()
 			status := etcdraft.SnapshotFinish
-			if _, ok := answer.(*posted); !ok || err != nil {
+			if _, ok := answer.(*postAck); !ok || err != nil {
 				status = etcdraft.SnapshotFailure
 				s.node.ReportUnreachable(x.id)
 			}
@@ -137,16 +137,16 @@ func (p *peers) postSnapshot(x *peer, m *pb.Message) {
 	})
 }
 
-func (p *peers) takeSnapshot(c *hardware.Conn, post *snapshotPost) {
+func (p *peerTransport) handleSnapshotPost(c *hardware.Conn, post *snapshotPost) {
 	s := p.server
 	if post.cluster != s.cluster.id {
-		c.Send(&refusal{412, s.cluster.id})
+		c.Send(&peerRejection{412, s.cluster.id})
 		return
 	}
 	s.log.info("rafthttp/http.go:296", "received and saved database snapshot", "local-member-id", logline.ID(s.id),
 		"remote-snapshot-sender-id", logline.ID(post.message.GetFrom()), "incoming-snapshot-index", post.db.index,
 		"incoming-snapshot-size-bytes", post.db.Size())
-	s.incoming = post.db
+	s.incomingSnapshot = post.db
 	p.process(post.message)
-	c.Send(&posted{})
+	c.Send(&postAck{})
 }

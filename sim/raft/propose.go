@@ -14,36 +14,36 @@ import (
 
 // proposalTracker tracks the proposals that the member is waiting for. It corresponds to etcd's wait.Wait with the
 // timeouts of processInternalRaftRequestOnce.
-type proposals struct {
+type proposalTracker struct {
 	server   *Server
-	order    []pending   // proposals in start order, which is also ID and deadline order; completed ones are removed lazily
-	done     int         // number of leading entries in queue that have been removed
-	noLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
+	queue    []proposalSlot // proposals in start order, which is also ID and deadline order; completed ones are removed lazily
+	head     int            // number of leading entries in queue that have been removed
+	noLeader []*proposal    // proposals not yet passed to raft, because node.Propose blocks while there is no leader
 	timer    sim.Timer
 	lastID   uint64
 	scratch  []byte // a buffer for encoding entries
 }
 
 type proposal struct {
-	id    uint64
-	start sim.Time
-	data  []byte         // the encoded request; nil once it has been passed to raft
-	conf  *pb.ConfChange // set instead of data for a configuration change
-	to    answerer
+	id        uint64
+	start     sim.Time
+	data      []byte         // the encoded request; nil once it has been passed to raft
+	conf      *pb.ConfChange // set instead of data for a configuration change
+	responder responder
 }
 
 // proposalSlot is a proposal's entry in the queue. It drops its reference to the proposal on completion.
-type pending struct {
+type proposalSlot struct {
 	id       uint64
 	start    sim.Time
 	proposal *proposal // nil once the proposal has completed
 }
 
 // discardResponse is the responder for proposals whose result is not needed.
-var nobody = answerFunc(func(any, error) {})
+var discardResponse = responderFunc(func(any, error) {})
 
 // nextID returns a request ID built from the member ID, a timestamp and a counter, like etcd's idutil.
-func (p *proposals) nextID() uint64 {
+func (p *proposalTracker) nextID() uint64 {
 	if p.lastID == 0 {
 		ms := uint64(p.server.process.Machine().Clock().Now().UnixMilli())
 		p.lastID = p.server.id&0xffff<<48 | ms<<8&(1<<48-1)
@@ -53,48 +53,48 @@ func (p *proposals) nextID() uint64 {
 }
 
 // propose submits a request to raft. The responder is called once with the response or an error.
-func (s *Server) propose(request any, to answerer) {
+func (s *Server) propose(request any, to responder) {
 	if s.committed > s.applied+maxApplyGap {
-		to.answer(nil, ErrTooManyRequests)
+		to.respond(nil, ErrTooManyRequests)
 		return
 	}
 	id := s.proposals.nextID()
 	data, size := s.proposals.encode(id, request)
 	if size > s.config.MaxRequestBytes {
-		to.answer(nil, ErrRequestTooLarge)
+		to.respond(nil, ErrRequestTooLarge)
 		return
 	}
 	var x *proposal
 	if call, ok := to.(*serverCall); ok {
-		x = &call.writes // a call makes at most one proposal, so use its embedded storage
+		x = &call.proposal // a call makes at most one proposal, so use its embedded storage
 	} else {
 		x = new(proposal)
 	}
-	*x = proposal{id: id, data: data, to: to}
+	*x = proposal{id: id, data: data, responder: to}
 	s.proposals.add(x)
 }
 
 // encode encodes a proposal into its own allocation. Entries must not share one, because a stored value points into its
 // entry, and a single long-lived object would keep all of its neighbors alive.
-func (p *proposals) encode(id uint64, request any) (data []byte, size int) {
+func (p *proposalTracker) encode(id uint64, request any) (data []byte, size int) {
 	p.scratch, size = encodeProposal(p.scratch[:0], id, request)
 	return bytes.Clone(p.scratch), size
 }
 
 // proposeConfChange submits a membership change to raft.
-func (s *Server) proposeConfChange(cc *pb.ConfChange, to answerer) {
+func (s *Server) proposeConfChange(cc *pb.ConfChange, to responder) {
 	id := s.proposals.nextID()
 	cc.Id = new(id)
-	s.proposals.add(&proposal{id: id, conf: cc, to: to})
+	s.proposals.add(&proposal{id: id, conf: cc, responder: to})
 }
 
-func (p *proposals) add(x *proposal) {
+func (p *proposalTracker) add(x *proposal) {
 	s := p.server
 	x.start = s.kernel.Now()
-	if n := len(p.order); n == cap(p.order) && 2*p.done > n { // reuse the space of removed entries
-		p.order, p.done = append(p.order[:0], p.order[p.done:]...), 0
+	if n := len(p.queue); n == cap(p.queue) && 2*p.head > n { // reuse the space of removed entries
+		p.queue, p.head = append(p.queue[:0], p.queue[p.head:]...), 0
 	}
-	p.order = append(p.order, pending{x.id, x.start, x})
+	p.queue = append(p.queue, proposalSlot{x.id, x.start, x})
 	if !p.timer.Pending() {
 		p.timer = s.scope.AfterRun(s.config.requestTimeout(), "request time-out", p)
 	}
@@ -102,16 +102,16 @@ func (p *proposals) add(x *proposal) {
 		p.noLeader = append(p.noLeader, x)
 		return
 	}
-	p.give(x)
+	p.submit(x)
 }
 
 // submit passes a proposal to raft.
-func (p *proposals) give(x *proposal) {
+func (p *proposalTracker) submit(x *proposal) {
 	s := p.server
 	if !s.isLeader() && s.kernel.Broken("forwarding") {
 		return
 	}
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	var err error
 	if x.conf != nil {
 		err = s.node.ProposeConfChange(x.conf)
@@ -120,13 +120,13 @@ func (p *proposals) give(x *proposal) {
 	}
 	x.data, x.conf = nil, nil
 	if err != nil {
-		p.finish(x.id, outcome{nil, &Error{Unknown, err.Error(), false}})
+		p.finish(x.id, applyResult{nil, &Error{Unknown, err.Error(), false}})
 	}
 	s.advance()
 }
 
 // submitWaiting submits the proposals that were waiting for a leader.
-func (p *proposals) release() {
+func (p *proposalTracker) submitWaiting() {
 	blocked := p.noLeader
 	p.noLeader = nil
 	if len(blocked) == 0 {
@@ -138,26 +138,26 @@ func (p *proposals) release() {
 				p.noLeader = append(blocked[i:], p.noLeader...)
 				return
 			}
-			if p.waits(x.id) {
-				p.give(x)
+			if p.isPending(x.id) {
+				p.submit(x)
 			}
 		}
 	})
 }
 
 // isPending reports whether a caller on this member is still waiting for the proposal.
-func (p *proposals) waits(id uint64) bool {
+func (p *proposalTracker) isPending(id uint64) bool {
 	place := p.find(id)
 	return place != nil && place.proposal != nil
 }
 
 // find returns a proposal's slot, or nil if it belongs to another member or has been removed. It relies on a member's
 // IDs being increasing.
-func (p *proposals) find(id uint64) *pending {
+func (p *proposalTracker) find(id uint64) *proposalSlot {
 	if id>>48 != p.lastID>>48 { // common case: the proposal belongs to another member
 		return nil
 	}
-	order := p.order[p.done:]
+	order := p.queue[p.head:]
 	if n := len(order); n == 0 || id < order[0].id || id > order[n-1].id {
 		return nil
 	}
@@ -169,31 +169,31 @@ func (p *proposals) find(id uint64) *pending {
 }
 
 // finish delivers the result to the proposal's responder, if it is still pending.
-func (p *proposals) finish(id uint64, o outcome) {
+func (p *proposalTracker) finish(id uint64, o applyResult) {
 	place := p.find(id)
 	if place == nil || place.proposal == nil {
 		return
 	}
-	to := place.proposal.to
+	to := place.proposal.responder
 	place.proposal = nil
-	to.answer(o.response, o.err)
+	to.respond(o.response, o.err)
 }
 
 // Run fails the proposals that have timed out.
-func (p *proposals) Run() {
+func (p *proposalTracker) Run() {
 	s := p.server
-	for p.done < len(p.order) {
-		if x := p.order[p.done].proposal; x != nil {
+	for p.head < len(p.queue) {
+		if x := p.queue[p.head].proposal; x != nil {
 			left := s.config.requestTimeout() - s.kernel.Now().Sub(x.start)
 			if left > 0 {
 				p.timer = s.scope.AfterRun(left, "request time-out", p)
 				return
 			}
 			err := s.timeoutError(x)
-			s.kernel.Because(s.hindrance(x.start))
-			p.finish(x.id, outcome{nil, err})
+			s.kernel.Because(s.stallCause(x.start))
+			p.finish(x.id, applyResult{nil, err})
 		}
-		p.done++
+		p.head++
 	}
 }
 
@@ -215,7 +215,7 @@ func (s *Server) timeoutError(x *proposal) error {
 			return ErrTimeoutConnectionLost
 		}
 	default:
-		if !s.peers.activeSince(s.lead, x.start) {
+		if !s.peers.isActiveSince(s.lead, x.start) {
 			return ErrTimeoutConnectionLost
 		}
 	}
@@ -226,46 +226,46 @@ func (s *Server) timeoutError(x *proposal) error {
 // waiting for it.
 type readLoop struct {
 	server  *Server
-	next    []reader // reads waiting for the next round
-	current []reader // reads waiting for the current round
-	spare   []reader // an unused slice, kept for reuse
-	id      uint64   // request ID of the current round; 0 if there is none
-	index   uint64   // the index that must be applied before reading; 0 if not known yet
+	next    []readWaiter // reads waiting for the next round
+	current []readWaiter // reads waiting for the current round
+	spare   []readWaiter // an unused slice, kept for reuse
+	id      uint64       // request ID of the current round; 0 if there is none
+	index   uint64       // the index that must be applied before reading; 0 if not known yet
 	started sim.Time
 	timer   sim.Timer
 }
 
 // readWaiter is notified once the member has applied everything that was committed when the read started, or with an
 // error if that cannot be confirmed.
-type reader interface{ caughtUp(err error) }
+type readWaiter interface{ onReadReady(err error) }
 
-type readerFunc func(error)
+type readWaiterFunc func(error)
 
-func (fn readerFunc) caughtUp(err error) { fn(err) }
+func (fn readWaiterFunc) onReadReady(err error) { fn(err) }
 
 // enqueue notifies waiter once the member has applied everything that is committed now.
-func (r *readLoop) linearizable(who reader) {
+func (r *readLoop) enqueue(waiter readWaiter) {
 	if r.server.kernel.Broken("linearizable read") {
-		who.caughtUp(nil)
+		waiter.onReadReady(nil)
 		return
 	}
-	r.next = append(r.next, who)
+	r.next = append(r.next, waiter)
 	if r.id == 0 {
-		r.begin()
+		r.startRound()
 	}
 }
 
-func (r *readLoop) begin() {
+func (r *readLoop) startRound() {
 	s := r.server
 	r.current, r.next, r.spare = r.next, r.spare, nil
 	r.id, r.index, r.started = s.proposals.nextID(), 0, s.kernel.Now()
 	r.timer = s.scope.AfterRun(readIndexRetry, "ReadIndex", r)
-	r.ask()
+	r.sendReadIndex()
 }
 
-func (r *readLoop) ask() {
+func (r *readLoop) sendReadIndex() {
 	s := r.server
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	s.node.ReadIndex(binary.BigEndian.AppendUint64(nil, r.id))
 	s.advance()
 }
@@ -281,36 +281,36 @@ func (r *readLoop) Run() {
 	if left <= 0 {
 		s.log.warn("etcdserver/v3_server.go:1030", "timed out waiting for read index response (local node might have slow "+
 			"network)", "timeout", s.config.requestTimeout())
-		s.kernel.Because(s.hindrance(r.started))
-		r.end(ErrTimeout)
+		s.kernel.Because(s.stallCause(r.started))
+		r.finishRound(ErrTimeout)
 		return
 	}
 	s.log.warn("etcdserver/v3_server.go:1016", "waiting for ReadIndex response took too long, retrying", "sent-request-id",
 		r.id, "retry-timeout", readIndexRetry)
 	r.timer = s.scope.AfterRun(min(left, readIndexRetry), "ReadIndex", r)
-	r.ask()
+	r.sendReadIndex()
 }
 
 // onReadState handles raft's response to a ReadIndex request.
-func (r *readLoop) answer(state etcdraft.ReadState) {
+func (r *readLoop) onReadState(state etcdraft.ReadState) {
 	if r.id == 0 || len(state.RequestCtx) != 8 || binary.BigEndian.Uint64(state.RequestCtx) != r.id || r.index != 0 {
 		return // the response belongs to an abandoned round
 	}
 	r.index = max(state.Index, 1)
 	r.timer.Stop()
-	r.applied()
+	r.checkApplied()
 }
 
 // checkApplied finishes the current round if its read index has been applied.
-func (r *readLoop) applied() {
+func (r *readLoop) checkApplied() {
 	if r.id != 0 && r.index != 0 && (r.server.applied >= r.index || r.server.kernel.Broken("read after apply")) {
-		r.end(nil)
+		r.finishRound(nil)
 	}
 }
 
 func (r *readLoop) leaderChanged() {
 	if r.id != 0 && r.index == 0 {
-		r.end(ErrLeaderChanged)
+		r.finishRound(ErrLeaderChanged)
 	}
 }
 
@@ -322,24 +322,24 @@ func (r *readLoop) firstCommitInTerm() {
 	r.timer = r.server.scope.AfterRun(readIndexRetry, "ReadIndex", r)
 	r.server.scope.After(0, "ReadIndex", func() {
 		if r.id != 0 && r.index == 0 {
-			r.ask()
+			r.sendReadIndex()
 		}
 	})
 }
 
-func (r *readLoop) end(err error) {
+func (r *readLoop) finishRound(err error) {
 	waiting := r.current
 	r.current, r.id, r.index = nil, 0, 0
 	r.timer.Stop()
 	for _, who := range waiting {
-		who.caughtUp(err)
+		who.onReadReady(err)
 	}
 	clear(waiting)
 	r.spare = waiting[:0]
 	if r.id == 0 && len(r.next) > 0 {
 		r.server.scope.After(0, "ReadIndex", func() {
 			if r.id == 0 && len(r.next) > 0 {
-				r.begin()
+				r.startRound()
 			}
 		})
 	}

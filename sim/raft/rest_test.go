@@ -11,10 +11,10 @@ import (
 )
 
 // A fault has the same effects, at the same times, on a cluster that has quiesced as on one that never did.
-func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
+func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 	const rested = 30 * time.Second
-	after := func(i int, stirred bool, happens func(g *group, leader int)) (events []string, steps uint64) {
-		g := newGroup(t, uint64(i), 3)
+	after := func(i int, stirred bool, happens func(g *testCluster, leader int)) (events []string, steps uint64) {
+		g := newTestCluster(t, uint64(i), 3)
 		g.run(5 * time.Second)
 		c := g.client(g.names()...)
 		until := g.k.Now().Add(rested + time.Duration(i)*37*time.Millisecond)
@@ -22,7 +22,7 @@ func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
 			require.NoError(t, g.put(c, "k", "v"))
 			g.run(min(time.Second, until.Sub(g.k.Now())))
 			if stirred {
-				g.members[0].Stir()
+				g.members[0].Wake()
 			}
 		}
 		steps, from := g.k.Steps(), g.k.Trace().Len()
@@ -37,12 +37,12 @@ func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
 		}
 		return events, steps
 	}
-	happenings := map[string]func(g *group, leader int){
-		"leader killed":       func(g *group, leader int) { g.members[leader].Signal(hardware.SIGKILL) },
-		"leader's power lost": func(g *group, leader int) { g.machines[leader].PowerOff() },
-		"leader frozen":       func(g *group, leader int) { g.machines[leader].Freeze() },
-		"leader cut off":      func(g *group, leader int) { g.dc.Isolate(g.machines[leader]) },
-		"quorum lost": func(g *group, leader int) {
+	happenings := map[string]func(g *testCluster, leader int){
+		"leader killed":       func(g *testCluster, leader int) { g.members[leader].Signal(hardware.SIGKILL) },
+		"leader's power lost": func(g *testCluster, leader int) { g.machines[leader].PowerOff() },
+		"leader frozen":       func(g *testCluster, leader int) { g.machines[leader].Freeze() },
+		"leader cut off":      func(g *testCluster, leader int) { g.dc.Isolate(g.machines[leader]) },
+		"quorum lost": func(g *testCluster, leader int) {
 			g.machines[(leader+1)%3].PowerOff()
 			g.machines[(leader+2)%3].PowerOff()
 		},
@@ -61,36 +61,36 @@ func TestMembersThatRestedGoOnAsIfTheyHadNot(t *testing.T) {
 }
 
 // wakeCounter is a hardware.Checker that counts how often it is resumed.
-type wakened struct{ times int }
+type wakeCounter struct{ times int }
 
-func (w *wakened) Resume() { w.times++ }
+func (w *wakeCounter) Resume() { w.times++ }
 
 // Internal state changes of etcd members wake quiesced health checkers.
-func TestWhatChangesAMemberWakesWhoeverChecksIt(t *testing.T) {
-	asked := func(request any) func(g *group, c *Client) {
-		return func(g *group, c *Client) {
-			_, err := g.ask(c, request, 5*time.Second)
+func TestMemberStateChangesWakeCheckers(t *testing.T) {
+	asked := func(request any) func(g *testCluster, c *Client) {
+		return func(g *testCluster, c *Client) {
+			_, err := g.do(c, request, 5*time.Second)
 			require.NoError(g.t, err)
 		}
 	}
-	for name, happens := range map[string]func(g *group, c *Client){
+	for name, happens := range map[string]func(g *testCluster, c *Client){
 		"defragmentation": asked(&DefragmentRequest{}),
 		"an alarm":        asked(&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace}),
 		"a new member":    asked(&MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}),
-		"another leader": func(g *group, _ *Client) {
+		"another leader": func(g *testCluster, _ *Client) {
 			s := g.server(g.leader())
-			s.node.TransferLeader(s.peers.order[0].id)
+			s.node.TransferLeader(s.peers.list[0].id)
 			s.advance()
 			g.run(time.Second)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newGroup(t, 1, 3)
+			g := newTestCluster(t, 1, 3)
 			g.run(5 * time.Second)
 			c := g.client(g.machines[g.leader()].Name)
 			require.NoError(t, g.put(c, "k", "v"))
-			w := &wakened{}
-			g.dc.OnStir(w)
+			w := &wakeCounter{}
+			g.dc.OnWake(w)
 			happens(g, c)
 			require.Equal(t, 1, w.times)
 		})
@@ -99,25 +99,25 @@ func TestWhatChangesAMemberWakesWhoeverChecksIt(t *testing.T) {
 
 // Members keep ticking if one of them is unhealthy, if the election timeout is short enough to lose the leader by
 // chance, or if there is no leader.
-func TestMembersRestOnlyWhereAllAreWell(t *testing.T) {
-	steps := func(g *group) uint64 {
+func TestMembersQuiesceOnlyWhenAllAreHealthy(t *testing.T) {
+	steps := func(g *testCluster) uint64 {
 		g.run(20 * time.Second)
 		before := g.k.Steps()
 		g.run(time.Minute)
 		return g.k.Steps() - before
 	}
-	require.Less(t, steps(newGroup(t, 1, 3)), uint64(500))
-	require.Greater(t, steps(newGroup(t, 1, 3, "--heartbeat-interval=20", "--election-timeout=200")), uint64(5000))
-	g := newGroup(t, 1, 3)
+	require.Less(t, steps(newTestCluster(t, 1, 3)), uint64(500))
+	require.Greater(t, steps(newTestCluster(t, 1, 3, "--heartbeat-interval=20", "--election-timeout=200")), uint64(5000))
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	g.members[(g.leader()+1)%3].Signal(hardware.SIGSTOP)
 	require.Greater(t, steps(g), uint64(2000))
 }
 
 // Peer streams that were idle while the cluster was quiesced do not time out afterward, whichever tick checks them.
-func TestStreamsSurviveARest(t *testing.T) {
+func TestPeerStreamsSurviveQuiescence(t *testing.T) {
 	for i := range 16 {
-		g := newGroup(t, 1, 3)
+		g := newTestCluster(t, 1, 3)
 		g.run(5 * time.Second)
 		follower := (g.leader() + 1) % 3
 		g.members[follower].Signal(hardware.SIGKILL)
@@ -125,10 +125,10 @@ func TestStreamsSurviveARest(t *testing.T) {
 		g.restart(follower)
 		g.run(time.Minute)
 		from := g.k.Trace().Len()
-		since := g.server(follower).peers.order[0].since
-		g.dc.Stir()
+		since := g.server(follower).peers.list[0].activeSince
+		g.dc.Wake()
 		g.run(8 * time.Second)
-		require.Equal(t, since, g.server(follower).peers.order[0].since, "%d", i)
+		require.Equal(t, since, g.server(follower).peers.list[0].activeSince, "%d", i)
 		require.Empty(t, g.k.Trace().Events()[from:])
 	}
 }

@@ -33,7 +33,7 @@ type RestoreConfig struct {
 var ErrNoHash = errors.New("snapshot missing hash but --skip-hash-check=false")
 
 // Restorer is a snapshot restore whose flags have been validated.
-type Restoration struct {
+type Restorer struct {
 	config  RestoreConfig
 	disk    *hardware.Disk
 	cluster *membership
@@ -43,7 +43,7 @@ type Restoration struct {
 // PrepareRestore performs the validation that does not need the snapshot file. Errors match those of etcdutl.
 //
 // Models etcdutl snapshot restore (etcdutl/snapshot/v3_snapshot.go, v3.6).
-func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restoration, error) {
+func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restorer, error) {
 	initial, err := parseInitialCluster(c.InitialCluster)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restoration, error) 
 	case c.WALDir != "" && disk.Exists(s.config.WALDir):
 		return nil, fmt.Errorf("wal-dir %q exists", c.WALDir)
 	}
-	return &Restoration{c, disk, bootstrapMembership(initial, c.InitialClusterToken), s.config}, nil
+	return &Restorer{c, disk, bootstrapMembership(initial, c.InitialClusterToken), s.config}, nil
 }
 
 // CheckInitialCluster returns an error unless the flags --name, --initial-cluster and --initial-advertise-peer-urls
@@ -80,7 +80,7 @@ func CheckInitialCluster(name, initialCluster string, peerURLs []string) error {
 
 // Run writes a data directory from a saved snapshot, with all keys and revisions, a new membership and new IDs. It
 // works offline and touches only the disk. Errors match those of etcdutl.
-func (r *Restoration) Run(file *Database) error {
+func (r *Restorer) Run(file *Database) error {
 	switch {
 	case r.config.SkipHashCheck:
 	case !file.hashed:
@@ -103,15 +103,15 @@ func (r *Restoration) Run(file *Database) error {
 }
 
 // ClusterID returns the ID of the restored cluster.
-func (r *Restoration) ClusterID() uint64 { return r.cluster.id }
+func (r *Restorer) ClusterID() uint64 { return r.cluster.id }
 
 // Members returns the initial members of the restored cluster.
-func (r *Restoration) Members() []Member { return r.cluster.list() }
+func (r *Restorer) Members() []Member { return r.cluster.list() }
 
 // NewDatabase returns a database that holds the given keys, each written at its own revision. The keys and values must
 // not be modified afterward. version is the etcd version.
 func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte]) *Database {
-	store := mvcc.NewSharing(versionsOf(k))
+	store := mvcc.NewShared(versionsOf(k))
 	for key, value := range content {
 		txn := store.Write()
 		txn.Put([]byte(key), value, 0)
@@ -121,7 +121,7 @@ func NewDatabase(k *sim.Kernel, version string, content iter.Seq2[string, []byte
 }
 
 // JoinedMember describes a member of a cluster that was grown from a single member.
-type Joined struct {
+type JoinedMember struct {
 	Disk    *hardware.Disk
 	Command []string // the member's etcd flags
 }
@@ -130,7 +130,7 @@ type Joined struct {
 // were added at the given time. The cluster ID derives from the first member's flags, so that member recreates the same
 // ID if it loses its data. The other members' IDs derive from the time. Nothing is written if etcd would reject the
 // flags.
-func WriteJoined(k *sim.Kernel, version string, at time.Time, members []Joined) {
+func WriteJoinedCluster(k *sim.Kernel, version string, at time.Time, members []JoinedMember) {
 	var cluster *membership
 	var configs []*Config
 	for _, joined := range members {

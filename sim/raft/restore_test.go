@@ -13,18 +13,18 @@ import (
 // A snapshot is saved from one member and restored on all of them. Later keys disappear, deleted keys return, and the
 // revision continues from the snapshot's. The IDs change with a new cluster token and stay the same with the old one.
 func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
-	g := newGroup(t, 40, 3)
+	g := newTestCluster(t, 40, 3)
 	g.run(5 * time.Second)
 	c := g.client("m1")
 	require.NoError(t, g.put(c, "kept", "1"))
 	require.NoError(t, g.put(c, "deleted", "1"))
 	old := g.server(0).ClusterID()
-	r, err := g.ask(c, &SnapshotRequest{}, time.Second)
+	r, err := g.do(c, &SnapshotRequest{}, time.Second)
 	require.NoError(t, err)
 	saved := r.(*SnapshotResponse).Content
 	assert.True(t, saved.HasHash())
 	require.NoError(t, g.put(c, "later", "1"))
-	_, err = g.ask(c, &DeleteRangeRequest{Key: []byte("deleted")}, time.Second)
+	_, err = g.do(c, &DeleteRangeRequest{Key: []byte("deleted")}, time.Second)
 	require.NoError(t, err)
 	for i, m := range g.machines {
 		g.members[i].Signal(hardware.SIGKILL)
@@ -38,7 +38,7 @@ func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
 			return r.Run(file)
 		}
 		assert.ErrorContains(t, restore(saved), "not empty")
-		m.Disk().Lose()
+		m.Disk().Wipe()
 		assert.ErrorContains(t, restore(saved.Corrupt()), "expected sha256")
 		assert.ErrorContains(t, restore(saved.WithoutHash()), "missing hash")
 		require.NoError(t, restore(saved))
@@ -66,7 +66,7 @@ func TestSnapshotIsRestoredAsANewCluster(t *testing.T) {
 // When the sole survivor of three members is started with --force-new-cluster, it becomes a one-member cluster with all
 // committed data.
 func TestForceNewCluster(t *testing.T) {
-	g := newGroup(t, 41, 3)
+	g := newTestCluster(t, 41, 3)
 	g.run(5 * time.Second)
 	c := g.client("m1", "m2", "m3")
 	require.NoError(t, g.put(c, "a", "1"))
@@ -76,7 +76,7 @@ func TestForceNewCluster(t *testing.T) {
 		g.members[i].Signal(hardware.SIGKILL)
 	}
 	g.run(time.Second)
-	g.extra = []string{"--force-new-cluster"}
+	g.extraFlags = []string{"--force-new-cluster"}
 	g.restart(0)
 	g.run(4 * time.Second)
 	require.Equal(t, 0, g.leader())
@@ -88,33 +88,33 @@ func TestForceNewCluster(t *testing.T) {
 }
 
 func TestLearnerIsPromoted(t *testing.T) {
-	g := newGroup(t, 42, 3)
+	g := newTestCluster(t, 42, 3)
 	g.run(10 * time.Second)
 	g.addMachine("m4")
 	c := g.client(g.machines[(g.leader()+1)%3].Name) // the follower forwards the request to the leader
 	g.run(time.Second)
-	r, err := g.ask(c, &MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}, time.Second)
+	r, err := g.do(c, &MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}, time.Second)
 	require.NoError(t, err)
 	id := r.(*MemberAddResponse).Member.ID
-	_, err = g.ask(c, &MemberPromoteRequest{ID: id}, 5*time.Second)
+	_, err = g.do(c, &MemberPromoteRequest{ID: id}, 5*time.Second)
 	assert.Equal(t, error(ErrLearnerNotReady), err)
 	g.start(3, "existing", g.names()...)
 	g.run(3 * time.Second)
 	assert.Equal(t, "learner", g.server(3).Role())
 	l := g.client("m4")
-	_, err = g.ask(l, &RangeRequest{Key: []byte("a")}, time.Second)
+	_, err = g.do(l, &RangeRequest{Key: []byte("a")}, time.Second)
 	assert.Equal(t, error(ErrNotSupportedForLearner), err)
-	_, err = g.ask(c, &MemberPromoteRequest{ID: id}, 5*time.Second)
+	_, err = g.do(c, &MemberPromoteRequest{ID: id}, 5*time.Second)
 	require.NoError(t, err)
 	g.run(time.Second)
 	assert.Equal(t, "follower", g.server(3).Role())
 	assert.NoError(t, g.put(l, "a", "b"))
 	for i := range 4 { // a removed member exits
 		if g.server(i).Role() == "follower" && i != 3 {
-			_, err = g.ask(l, &MemberRemoveRequest{ID: g.server(i).MemberID()}, 5*time.Second)
+			_, err = g.do(l, &MemberRemoveRequest{ID: g.server(i).MemberID()}, 5*time.Second)
 			assert.Equal(t, error(ErrUnhealthy), err, "m4 has not been connected for 5 s")
 			g.run(6 * time.Second)
-			_, err = g.ask(l, &MemberRemoveRequest{ID: g.server(i).MemberID()}, 5*time.Second)
+			_, err = g.do(l, &MemberRemoveRequest{ID: g.server(i).MemberID()}, 5*time.Second)
 			require.NoError(t, err)
 			g.run(5 * time.Second)
 			assert.False(t, g.members[i].Alive())

@@ -13,23 +13,23 @@ import (
 // Models etcd's gRPC server (server/embed/serve.go, etcdserver/api/v3rpc and v3_server.go, v3.6). The port is open from
 // the start, but nothing is served until the member has published its attributes. It then sends the HTTP/2 settings
 // frame that clients are waiting for.
-type serving struct {
+type clientServer struct {
 	server    *Server
 	ready     bool // the member has published its attributes
 	draining  bool
 	listeners []*hardware.Listener
 	metrics   []*hardware.Server
 	conns     []*clientConn
-	stopped   func() // while draining, called when the last call has finished
-	settings  *settings
+	onDrained func() // while draining, called when the last call has finished
+	settings  *settingsFrame
 
-	calls    sim.Spares[serverCall]
-	messages sim.Spares[watchAnswer]
+	calls    sim.FreeList[serverCall]
+	messages sim.FreeList[watchMessage]
 }
 
 // clientConn is the member's end of a client connection.
 type clientConn struct {
-	serving  *serving
+	serving  *clientServer
 	conn     *hardware.Conn
 	calls    []*serverCall
 	metadata Metadata // metadata for subsequent requests
@@ -45,24 +45,24 @@ type serverCall struct {
 	began    sim.Time
 	watch    *watchStream
 	done     bool
-	reply    serverAnswer
-	writes   proposal // storage for the request's raft proposal, if it makes one
+	reply    serverResponse
+	proposal proposal // storage for the request's raft proposal, if it makes one
 }
 
 // responder receives the result of a request. It is implemented by serverCall and responderFunc.
-type answerer interface {
-	answer(response any, err error)
+type responder interface {
+	respond(response any, err error)
 }
 
-type answerFunc func(response any, err error)
+type responderFunc func(response any, err error)
 
-func (fn answerFunc) answer(response any, err error) { fn(response, err) }
+func (fn responderFunc) respond(response any, err error) { fn(response, err) }
 
 // The frames exchanged between a client and a member.
 type (
 	// settingsFrame tells a client that the member is serving.
-	settings struct {
-		security
+	settingsFrame struct {
+		tlsSettings
 		version         string
 		maxRequestBytes int
 	}
@@ -75,35 +75,35 @@ type (
 		id      uint64
 		request any
 	}
-	clientCancel struct{ id uint64 }
-	serverAnswer struct {
+	clientCancel   struct{ id uint64 }
+	serverResponse struct {
 		id       uint64
 		response any
 		err      error
 		more     bool // this is a stream message, and more will follow
-		of       answered
+		owner    recyclable
 	}
 	// watchMessage combines a serverResponse and its WatchResponse in one allocation.
-	watchAnswer struct {
-		serverAnswer
+	watchMessage struct {
+		serverResponse
 		watch   WatchResponse
-		serving *serving
+		serving *clientServer
 	}
 	// recyclable is the owner of a response's memory, which is reused once the client has processed the response.
-	answered interface{ taken() }
+	recyclable interface{ recycle() }
 )
 
-func (m *watchAnswer) taken() { m.serving.messages.Give(m) }
-func (c *serverCall) taken()  { c.conn.serving.calls.Give(c) }
+func (m *watchMessage) recycle() { m.serving.messages.Put(m) }
+func (c *serverCall) recycle()   { c.conn.serving.calls.Put(c) }
 
 var (
-	theHello  = &clientHello{}
-	theGoAway = &goAway{}
-	thePing   = &clientPing{}
-	thePong   = &clientPong{}
+	helloFrame  = &clientHello{}
+	goAwayFrame = &goAway{}
+	pingFrame   = &clientPing{}
+	pongFrame   = &clientPong{}
 )
 
-func (v *serving) accept(c *hardware.Conn) {
+func (v *clientServer) accept(c *hardware.Conn) {
 	cc := &clientConn{serving: v, conn: c}
 	v.conns = append(v.conns, cc)
 	c.OnMessage(cc.receive)
@@ -114,9 +114,9 @@ func (v *serving) accept(c *hardware.Conn) {
 }
 
 // open starts serving clients.
-func (v *serving) open() {
+func (v *clientServer) open() {
 	s := v.server
-	v.ready, v.settings = true, &settings{s.readSecurity(), s.config.Version, s.config.MaxRequestBytes}
+	v.ready, v.settings = true, &settingsFrame{s.readTLSSettings(), s.config.Version, s.config.MaxRequestBytes}
 	for _, cc := range v.conns {
 		cc.conn.Send(v.settings)
 	}
@@ -124,17 +124,17 @@ func (v *serving) open() {
 
 // drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls then once all requests have
 // finished or the request timeout has passed.
-func (v *serving) drain(then func()) {
+func (v *clientServer) drain(then func()) {
 	s := v.server
 	v.draining = true
 	for _, l := range v.listeners {
 		l.Close()
 	}
 	for _, cc := range v.conns {
-		cc.conn.Send(theGoAway)
+		cc.conn.Send(goAwayFrame)
 	}
 	finished := false
-	v.stopped = func() {
+	v.onDrained = func() {
 		if finished {
 			return
 		}
@@ -145,11 +145,11 @@ func (v *serving) drain(then func()) {
 		}
 		then()
 	}
-	s.scope.After(s.config.requestTimeout(), "graceful stop", v.stopped)
+	s.scope.After(s.config.requestTimeout(), "graceful stop", v.onDrained)
 	v.maybeStopped()
 }
 
-func (v *serving) maybeStopped() {
+func (v *clientServer) maybeStopped() {
 	if !v.draining {
 		return
 	}
@@ -158,7 +158,7 @@ func (v *serving) maybeStopped() {
 			return
 		}
 	}
-	v.server.scope.After(0, "drained", v.stopped)
+	v.server.scope.After(0, "drained", v.onDrained)
 }
 
 func (cc *clientConn) end() {
@@ -179,7 +179,7 @@ func (cc *clientConn) end() {
 func (cc *clientConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *clientRequest:
-		call := cc.serving.calls.Take()
+		call := cc.serving.calls.Get()
 		call.conn, call.id, call.request, call.began = cc, m.id, m.request, cc.serving.server.kernel.Now()
 		call.metadata = cc.metadata
 		cc.calls = append(cc.calls, call)
@@ -196,7 +196,7 @@ func (cc *clientConn) receive(msg any) {
 		}
 		cc.serving.maybeStopped()
 	case *clientPing:
-		cc.conn.Send(thePong)
+		cc.conn.Send(pongFrame)
 	}
 }
 
@@ -220,13 +220,13 @@ func (c *serverCall) abandon() {
 	if c.watch != nil {
 		c.watch.close()
 	}
-	if c.writes.data != nil { // node.Propose is still waiting for a leader, and is canceled with the client's context
-		c.conn.serving.server.proposals.finish(c.writes.id, outcome{nil, ErrCanceled})
+	if c.proposal.data != nil { // node.Propose is still waiting for a leader, and is canceled with the client's context
+		c.conn.serving.server.proposals.finish(c.proposal.id, applyResult{nil, ErrCanceled})
 	}
 }
 
 // respond sends the final response and ends the call.
-func (c *serverCall) answer(response any, err error) {
+func (c *serverCall) respond(response any, err error) {
 	if c.done {
 		return
 	}
@@ -236,9 +236,9 @@ func (c *serverCall) answer(response any, err error) {
 		response = nil
 	}
 	c.conn.drop(c)
-	c.reply = serverAnswer{id: c.id, response: response, err: err}
+	c.reply = serverResponse{id: c.id, response: response, err: err}
 	if _, ok := c.request.(*TxnRequest); ok && err == nil { // nothing else refers to the call, so it can be recycled
-		c.reply.of = c
+		c.reply.owner = c
 	}
 	c.conn.conn.Send(&c.reply)
 	c.conn.serving.maybeStopped()
@@ -248,26 +248,26 @@ func (c *serverCall) answer(response any, err error) {
 func (c *serverCall) stream(response WatchResponse) {
 	if !c.done {
 		v := c.conn.serving
-		m := v.messages.Take()
+		m := v.messages.Get()
 		m.watch, m.serving = response, v
-		m.serverAnswer = serverAnswer{id: c.id, response: &m.watch, more: true, of: m}
-		c.conn.conn.Send(&m.serverAnswer)
+		m.serverResponse = serverResponse{id: c.id, response: &m.watch, more: true, owner: m}
+		c.conn.conn.Send(&m.serverResponse)
 	}
 }
 
 // dispatch validates a request and routes it to its handler.
 func (s *Server) dispatch(call *serverCall, request any) {
 	if err := checkRequest(request, s.config.MaxTxnOps); err != nil {
-		call.answer(nil, err)
+		call.respond(nil, err)
 		return
 	}
 	if s.isLearner() && !servedByLearner(request) {
-		call.answer(nil, ErrNotSupportedForLearner)
+		call.respond(nil, ErrNotSupportedForLearner)
 		return
 	}
 	if s.lead == 0 && call.requiresLeader() {
-		s.kernel.Because(s.leaderless)
-		call.answer(nil, ErrNoLeader)
+		s.kernel.Because(s.leaderLostEvent)
+		call.respond(nil, ErrNoLeader)
 		return
 	}
 	switch r := request.(type) {
@@ -289,21 +289,21 @@ func (s *Server) dispatch(call *serverCall, request any) {
 	case *DeleteRangeRequest, *CompactionRequest, *LeaseRevokeRequest:
 		s.propose(r, call)
 	case *LeaseKeepAliveRequest, *LeaseTimeToLiveRequest:
-		s.lessor.ask(r, call.answer)
+		s.lessor.serveOrForward(r, call.respond)
 	case *LeaseLeasesRequest:
 		response := &LeaseLeasesResponse{Header: s.header()}
 		for _, l := range s.store.Leases() {
 			response.IDs = append(response.IDs, l.ID)
 		}
-		call.answer(response, nil)
+		call.respond(response, nil)
 	case *WatchRequest:
 		s.watches.open(call, r)
 	case *StreamRequest:
 		s.watches.add(call, &WatchRequest{})
 	case *WatchStateRequest:
-		call.answer(s.watches.state(call.conn, r), nil)
+		call.respond(s.watches.progressState(call.conn, r), nil)
 	default:
-		s.maintain(call, request)
+		s.serveMaintenance(call, request)
 	}
 }
 
@@ -336,14 +336,14 @@ func (s *Server) read(call *serverCall, serializable bool) {
 		call.read()
 		return
 	}
-	s.reads.linearizable(call)
+	s.reads.enqueue(call)
 }
 
 // onReadReady serves a linearizable read once the member has caught up.
-func (c *serverCall) caughtUp(err error) {
+func (c *serverCall) onReadReady(err error) {
 	switch {
 	case err != nil:
-		c.answer(nil, err)
+		c.respond(nil, err)
 	case !c.done:
 		c.read()
 	}
@@ -353,7 +353,7 @@ func (c *serverCall) caughtUp(err error) {
 func (c *serverCall) read() {
 	s := c.conn.serving.server
 	if s.blocked { // the database is being committed or defragmented
-		s.watches.later = append(s.watches.later, c.readNow)
+		s.watches.blockedReads = append(s.watches.blockedReads, c.readNow)
 		return
 	}
 	c.readNow()
@@ -363,22 +363,22 @@ func (c *serverCall) readNow() {
 	s := c.conn.serving.server
 	if r, ok := c.request.(*TxnRequest); ok {
 		response, err := s.txn(r, true)
-		c.answer(response, err)
+		c.respond(response, err)
 		return
 	}
 	response, err := executeRange(s.store, c.request.(*RangeRequest))
 	if err == nil {
 		response.Header = s.header()
 	}
-	c.answer(response, err)
+	c.respond(response, err)
 }
 
 // write proposes a request that grows the database, unless that would exceed the quota (quotaKVServer).
 func (s *Server) write(call *serverCall, request any, cost int64) {
 	if cost > 0 && s.overQuota(cost) {
-		s.kernel.Because(s.alarmed)
+		s.kernel.Because(s.alarmCause)
 		s.raiseNoSpace()
-		call.answer(nil, ErrNoSpace)
+		call.respond(nil, ErrNoSpace)
 		return
 	}
 	s.propose(request, call)

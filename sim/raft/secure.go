@@ -23,7 +23,7 @@ type Credentials struct {
 const AnyAuthority = "*"
 
 // tlsSettings is the TLS configuration of a member's client port.
-type security struct {
+type tlsSettings struct {
 	tls      bool
 	signedBy string // issuer of the server certificate; "" if there is no certificate file, which disables all checks
 	subject  string // subject of the server certificate, which a client may trust directly instead of the CA
@@ -31,9 +31,9 @@ type security struct {
 }
 
 // readTLSSettings reads the certificate files named by the member's flags.
-func (s *Server) readSecurity() security {
+func (s *Server) readTLSSettings() tlsSettings {
 	c := s.config
-	guard := security{tls: len(c.ListenClientURLs) > 0 && strings.HasPrefix(c.ListenClientURLs[0], "https://"),
+	guard := tlsSettings{tls: len(c.ListenClientURLs) > 0 && strings.HasPrefix(c.ListenClientURLs[0], "https://"),
 		signedBy: s.certificate(c.CertFile).Issuer, subject: s.certificate(c.CertFile).Subject}
 	if c.ClientCertAuth {
 		guard.clientCA = s.certificate(c.TrustedCAFile).Subject
@@ -64,7 +64,7 @@ var (
 )
 
 // checkHandshake returns the error with which a client's connection fails, or nil if it succeeds.
-func (g security) admits(c *Credentials) error {
+func (g tlsSettings) checkHandshake(c *Credentials) error {
 	switch {
 	case c == nil: // a client whose certificates are not modeled
 		return nil

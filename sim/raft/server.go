@@ -29,80 +29,80 @@ type Server struct {
 	id      uint64
 	cluster *membership
 
-	node      *etcdraft.RawNode
-	elections *electionTimer
-	raftLog   *raftLog
-	wal       *writeAheadLog
-	peers     peers
+	node          *etcdraft.RawNode
+	electionTimer *electionTimer
+	raftLog       *raftLog
+	wal           *writeAheadLog
+	peers         peerTransport
 
 	// State of the raft loop.
-	busy         bool // a Ready is being persisted; further Readys and ticks must wait
+	persisting   bool // a Ready is being persisted; further Readys and ticks must wait
 	handling     bool // a Ready is being handled right now
-	late         bool // a tick arrived while persisting (a real ticker's channel buffers one)
+	tickPending  bool // a tick arrived while persisting (a real ticker's channel buffers one)
 	tickedAt     sim.Time
-	rest         rest
-	syncing      sim.Time       // when the current or most recent WAL sync started
+	quiescence   quiescence
+	syncStarted  sim.Time       // when the current or most recent WAL sync started
 	ready        etcdraft.Ready // the Ready that is being handled or persisted
 	onSynced     func()
-	acknowledged map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
+	ackedIndexes map[uint64]uint64 // last acknowledged index per follower; see minAckedIndex
 	role         etcdraft.StateType
 	lead         uint64
 	term         uint64
 	committed    uint64
-	ticked       int
+	tickCount    int
 	stopping     bool
 
 	// State of the replicated state machine.
-	entries    *entries
-	store      *mvcc.Store
-	batch      int64  // number of the current batch interval; see commitIfDue
-	path       []bool // scratch buffer for comparePath
-	applied    uint64
-	appliedAt  uint64 // term of the last applied entry
-	confState  *pb.ConfState
-	alarms     []AlarmMember
-	alarmed    sim.EventID // the trace event that caused the most recent alarm
-	unapplied  []*pb.Entry // committed entries waiting for the database to be unblocked
-	blocked    bool        // the database is being committed or defragmented
-	backend    backend
-	snapshotAt uint64    // applied index of the newest snapshot on disk
-	saving     bool      // a snapshot is being written
-	incoming   *Database // the database received with a MsgSnap, kept until raft returns the snapshot in a Ready
+	entries          *entryCache
+	store            *mvcc.Store
+	batch            int64  // number of the current batch interval; see commitIfDue
+	txnPath          []bool // scratch buffer for comparePath
+	applied          uint64
+	appliedTerm      uint64 // term of the last applied entry
+	confState        *pb.ConfState
+	alarms           []AlarmMember
+	alarmCause       sim.EventID // the trace event that caused the most recent alarm
+	unapplied        []*pb.Entry // committed entries waiting for the database to be unblocked
+	blocked          bool        // the database is being committed or defragmented
+	backend          backendCommitter
+	snapshotIndex    uint64    // applied index of the newest snapshot on disk
+	saving           bool      // a snapshot is being written
+	incomingSnapshot *Database // the database received with a MsgSnap, kept until raft returns the snapshot in a Ready
 
-	proposals  proposals
-	reads      readLoop
-	lessor     lessor
-	watches    watchServer
-	serving    serving
-	electedAt  sim.Time    // when this member was last elected
-	heardAt    sim.Time    // when the last message from the leader arrived
-	stands     sim.Time    // when the member will campaign; for observers
-	leaderless sim.EventID // the trace event for losing the leader
-	quorumLost bool
-	started    sim.Time
-	birth      sim.EventID // the trace event for the member's start
-	joined     bool        // the member started without data and joined an existing cluster
-	newTerms   int         // number of leader changes seen, for observers
+	proposals         proposalTracker
+	reads             readLoop
+	lessor            lessor
+	watches           watchServer
+	serving           clientServer
+	electedAt         sim.Time    // when this member was last elected
+	lastLeaderContact sim.Time    // when the last message from the leader arrived
+	electionDeadline  sim.Time    // when the member will campaign; for observers
+	leaderLostEvent   sim.EventID // the trace event for losing the leader
+	quorumLost        bool
+	started           sim.Time
+	startEvent        sim.EventID // the trace event for the member's start
+	joined            bool        // the member started without data and joined an existing cluster
+	leaderChanges     int         // number of leader changes seen, for observers
 }
 
 // Run performs one raft tick and schedules the next.
 func (s *Server) Run() {
-	s.rest.ticked = s.kernel.Now()
-	s.rest.timer = s.scope.AfterRun(s.config.Heartbeat, "raft tick", s)
-	if s.busy {
-		s.late = true
+	s.quiescence.lastTick = s.kernel.Now()
+	s.quiescence.timer = s.scope.AfterRun(s.config.Heartbeat, "raft tick", s)
+	if s.persisting {
+		s.tickPending = true
 		return
 	}
 	s.tick()
-	if s.ticked%restEvery == 0 && s.isLeader() {
-		s.rest.propose()
+	if s.tickCount%quiesceCheckTicks == 0 && s.isLeader() {
+		s.quiescence.tryQuiesceAll()
 	}
 }
 
 func (s *Server) tick() {
-	defer s.catch()
-	s.ticked++
-	if s.ticked&15 == 0 {
+	defer s.recoverRaftPanic()
+	s.tickCount++
+	if s.tickCount&15 == 0 {
 		s.peers.keepAlive()
 	}
 	now := s.kernel.Now()
@@ -110,18 +110,18 @@ func (s *Server) tick() {
 		s.logLateHeartbeat(now.Sub(s.tickedAt))
 	}
 	s.tickedAt = now
-	if s.isLeader() || s.newTerms == 0 || !s.kernel.Broken("election") {
+	if s.isLeader() || s.leaderChanges == 0 || !s.kernel.Broken("election") {
 		s.node.Tick()
 	}
 	s.advance()
-	s.lookAtTimer()
+	s.updateElectionDeadline()
 }
 
 // step passes a message to raft.
 func (s *Server) step(m *pb.Message) {
-	defer s.catch()
+	defer s.recoverRaftPanic()
 	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
-		m.Index = new(s.heldByAll(m))
+		m.Index = new(s.minAckedIndex(m))
 	}
 	_ = s.node.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
 	s.advance()
@@ -129,22 +129,22 @@ func (s *Server) step(m *pb.Message) {
 
 // minAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
 // acknowledged.
-func (s *Server) heldByAll(m *pb.Message) uint64 {
-	if s.acknowledged == nil {
-		s.acknowledged = map[uint64]uint64{}
+func (s *Server) minAckedIndex(m *pb.Message) uint64 {
+	if s.ackedIndexes == nil {
+		s.ackedIndexes = map[uint64]uint64{}
 	}
-	s.acknowledged[m.GetFrom()] = m.GetIndex()
+	s.ackedIndexes[m.GetFrom()] = m.GetIndex()
 	least := m.GetIndex()
 	for _, member := range s.cluster.members {
 		if member.ID != s.id {
-			least = min(least, s.acknowledged[member.ID])
+			least = min(least, s.ackedIndexes[member.ID])
 		}
 	}
 	return least
 }
 
 // recoverRaftPanic terminates the member if the raft library has panicked. It must be deferred.
-func (s *Server) catch() {
+func (s *Server) recoverRaftPanic() {
 	if v := recover(); v != nil {
 		p, ok := v.(raftPanic)
 		if !ok {
@@ -163,11 +163,11 @@ func (s *Server) crash(text string) {
 
 // advance processes raft's pending Readys, unless the previous one is still being persisted.
 func (s *Server) advance() {
-	s.elections.fix()
-	for !s.busy && !s.handling && s.scope.Alive() && s.node.HasReady() {
+	s.electionTimer.override()
+	for !s.persisting && !s.handling && s.scope.Alive() && s.node.HasReady() {
 		s.ready = s.node.Ready()
 		more := !onlyMessages(&s.ready)
-		s.handle(&s.ready)
+		s.handleReady(&s.ready)
 		if !more {
 			return // common case; polling raft again would cost as much as handling the message
 		}
@@ -182,16 +182,16 @@ func onlyMessages(rd *etcdraft.Ready) bool {
 
 // handleReady processes a Ready like etcd's raftNode. It applies committed entries and persists new state. A leader
 // sends its messages before persisting, and other members afterward.
-func (s *Server) handle(rd *etcdraft.Ready) {
+func (s *Server) handleReady(rd *etcdraft.Ready) {
 	s.handling = true
 	if rd.SoftState != nil {
-		s.softState(rd.SoftState)
+		s.onSoftState(rd.SoftState)
 	}
 	if !etcdraft.IsEmptyHardState(rd.HardState) {
 		s.term = rd.HardState.GetTerm()
 	}
 	if n := len(rd.ReadStates); n > 0 {
-		s.reads.answer(rd.ReadStates[n-1])
+		s.reads.onReadState(rd.ReadStates[n-1])
 	}
 	restoring := !etcdraft.IsEmptySnap(rd.Snapshot)
 	if n := len(rd.CommittedEntries); n > 0 {
@@ -217,16 +217,16 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 		mustSync = false
 	}
 	if !mustSync || s.config.UnsafeNoFsync {
-		s.persisted(rd)
+		s.afterPersist(rd)
 		return
 	}
-	s.busy, s.syncing = true, s.kernel.Now()
+	s.persisting, s.syncStarted = true, s.kernel.Now()
 	if !restoring {
 		s.wal.sync(s)
 		return
 	}
 	disk := s.process.Machine().Disk()
-	if err := s.save(s.incoming); err != nil {
+	if err := s.saveDatabase(s.incomingSnapshot); err != nil {
 		s.fatal("failed to save Raft snapshot", err)
 		return
 	}
@@ -234,26 +234,26 @@ func (s *Server) handle(rd *etcdraft.Ready) {
 }
 
 // onWALSynced is called when the write-ahead log has been synced to disk.
-func (s *Server) synced() {
-	defer s.catch()
-	s.busy = false
-	if took := s.kernel.Now().Sub(s.syncing); took > slowSync {
+func (s *Server) onWALSynced() {
+	defer s.recoverRaftPanic()
+	s.persisting = false
+	if took := s.kernel.Now().Sub(s.syncStarted); took > slowSync {
 		s.log.warn("wal/wal.go:845", "slow fdatasync", "took", took, "expected-duration", slowSync)
 	}
-	s.persisted(&s.ready)
-	s.elections.fix()
-	if s.late && !s.busy {
-		s.late = false
+	s.afterPersist(&s.ready)
+	s.electionTimer.override()
+	if s.tickPending && !s.persisting {
+		s.tickPending = false
 		s.tick()
 		return
 	}
 	s.advance()
 }
 
-func (s *Server) persisted(rd *etcdraft.Ready) {
+func (s *Server) afterPersist(rd *etcdraft.Ready) {
 	s.handling = true
 	if !etcdraft.IsEmptySnap(rd.Snapshot) {
-		s.raftLog.restart(rd.Snapshot.Metadata)
+		s.raftLog.resetToSnapshot(rd.Snapshot.Metadata)
 		s.restore(rd.Snapshot.Metadata)
 		s.apply(rd.CommittedEntries)
 	}
@@ -262,14 +262,14 @@ func (s *Server) persisted(rd *etcdraft.Ready) {
 		s.peers.send(rd.Messages)
 	}
 	s.node.Advance(etcdraft.Ready{}) // the library tracks the last Ready itself
-	s.elections.fix()
+	s.electionTimer.override()
 	s.handling = false
 	s.maybeSnapshot()
 }
 
 // onSoftState handles a change of leader or role.
-func (s *Server) softState(now *etcdraft.SoftState) {
-	s.process.Stir()
+func (s *Server) onSoftState(now *etcdraft.SoftState) {
+	s.process.Wake()
 	was, lead := s.role, s.lead
 	s.role, s.lead = now.RaftState, now.Lead
 	if s.role != etcdraft.StateLeader && was == etcdraft.StateLeader {
@@ -277,16 +277,16 @@ func (s *Server) softState(now *etcdraft.SoftState) {
 	}
 	newLeader := now.Lead != etcdraft.None && now.Lead != lead
 	s.logLeader(lead)
-	s.tellLeadership(was, lead)
+	s.emitLeadershipChange(was, lead)
 	if newLeader {
-		s.newTerms++
+		s.leaderChanges++
 		if s.role == etcdraft.StateLeader {
 			s.electedAt = s.kernel.Now()
 		}
 		s.reads.leaderChanged()
-		s.proposals.release()
+		s.proposals.submitWaiting()
 	}
-	s.watches.leaderSeen()
+	s.watches.onLeaderChange()
 	s.process.Changed()
 }
 
@@ -300,57 +300,57 @@ func (s *Server) header() ResponseHeader {
 
 // restore replaces the state machine with the database received in a snapshot.
 func (s *Server) restore(at *pb.SnapshotMetadata) {
-	db := s.incoming
+	db := s.incomingSnapshot
 	sim.Assert(db != nil && db.index >= at.GetIndex(), "snapshot %d came without a database", at.GetIndex())
-	s.incoming = nil
+	s.incomingSnapshot = nil
 	s.log.info("etcdserver/raft.go:276", "applied incoming Raft snapshot", "snapshot-index", at.GetIndex())
 	s.store.Restore(db.store)
-	s.install(db, at)
+	s.installMetadata(db, at)
 	s.watches.sync()
 	s.emit(sim.Story, "SnapshotApplied", s.config.Name+" was too far behind and took a snapshot from the leader")
 }
 
 // installMetadata adopts everything in a database except its keys: membership, alarms and indexes.
-func (s *Server) install(db *Database, at *pb.SnapshotMetadata) {
+func (s *Server) installMetadata(db *Database, at *pb.SnapshotMetadata) {
 	s.cluster = db.cluster.clone()
 	s.alarms = append([]AlarmMember(nil), db.alarms...)
-	s.applied, s.appliedAt = at.GetIndex(), at.GetTerm()
+	s.applied, s.appliedTerm = at.GetIndex(), at.GetTerm()
 	s.committed = max(s.committed, s.applied)
 	s.confState = at.GetConfState()
-	s.snapshotAt = s.applied
+	s.snapshotIndex = s.applied
 	s.peers.update()
-	s.reads.applied()
+	s.reads.checkApplied()
 }
 
 // database returns a snapshot of the member's current state.
 func (s *Server) database() *Database {
 	return &Database{store: s.store.Snapshot(), cluster: s.cluster.clone(),
 		alarms: append([]AlarmMember(nil), s.alarms...),
-		index:  s.applied, term: s.appliedAt, confState: s.confState, version: s.config.Version}
+		index:  s.applied, term: s.appliedTerm, confState: s.confState, version: s.config.Version}
 }
 
 // maybeSnapshot writes a snapshot every --snapshot-count entries and discards old log entries.
 func (s *Server) maybeSnapshot() {
-	if keep := s.config.CatchUpEntries; s.raftLog.first+keep+compactEvery < s.applied {
+	if keep := s.config.CatchUpEntries; s.raftLog.first+keep+logCompactionBatch < s.applied {
 		s.raftLog.compact(s.applied - keep)
 	}
-	if s.busy || s.saving || s.applied-s.snapshotAt <= s.config.SnapshotCount || !s.scope.Alive() {
+	if s.persisting || s.saving || s.applied-s.snapshotIndex <= s.config.SnapshotCount || !s.scope.Alive() {
 		return
 	}
 	s.saving = true
 	db := s.database()
 	s.log.info("etcdserver/server.go:2215", "triggering snapshot", "local-member-id", logline.ID(s.id),
-		"local-member-applied-index", s.applied, "local-member-snapshot-index", s.snapshotAt,
+		"local-member-applied-index", s.applied, "local-member-snapshot-index", s.snapshotIndex,
 		"local-member-snapshot-count", s.config.SnapshotCount, "snapshot-forced", false)
 	disk := s.process.Machine().Disk()
-	if err := s.save(db); err != nil {
+	if err := s.saveDatabase(db); err != nil {
 		s.fatal("failed to save snapshot", err)
 		return
 	}
 	saved := func() {
-		s.saving, s.snapshotAt = false, db.index
-		s.noteSnapshot(db)
-		if !s.busy {
+		s.saving, s.snapshotIndex = false, db.index
+		s.writeSnapFile(db)
+		if !s.persisting {
 			s.wal.release(db.index)
 		}
 		s.log.info("etcdserver/server.go:2260", "saved snapshot to disk", "snapshot-index", db.index)
@@ -377,8 +377,8 @@ func (s *Server) fatal(what string, err error) {
 			"\ngo.etcd.io/etcd/server/v3/etcdmain.Main\n\t"+from+"etcdmain/main.go:40\nmain.main\n\t"+from+"main.go:31")
 	}
 	if what == discoveryFailed {
-		s.log.info("embed/etcd.go:426", "closing etcd server", s.config.who()...)
-		s.log.info("embed/etcd.go:428", "closed etcd server", s.config.who()...)
+		s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
+		s.log.info("embed/etcd.go:428", "closed etcd server", s.config.shutdownLogFields()...)
 	}
 	s.log.add("fatal", cmp.Or(caller, "etcdserver/raft.go:244"), what, fields...)
 	failed := sim.Event{Level: sim.Story, Reason: "MemberFailed", Object: "etcdmember/" + s.config.Name, Message: text}

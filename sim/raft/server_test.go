@@ -12,7 +12,7 @@ import (
 )
 
 func TestThreeMembersElectALeaderAndServe(t *testing.T) {
-	g := newGroup(t, 1, 3)
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	require.GreaterOrEqual(t, g.leader(), 0)
 	c := g.client("m1", "m2", "m3")
@@ -31,7 +31,7 @@ func TestThreeMembersElectALeaderAndServe(t *testing.T) {
 }
 
 func TestRestartReplaysTheLog(t *testing.T) {
-	g := newGroup(t, 2, 3)
+	g := newTestCluster(t, 2, 3)
 	c := g.client("m1", "m2", "m3")
 	g.run(5 * time.Second)
 	for range 50 {
@@ -55,7 +55,7 @@ func TestRestartReplaysTheLog(t *testing.T) {
 }
 
 func TestLeaderWithoutQuorumStepsDownAndWatchesEnd(t *testing.T) {
-	g := newGroup(t, 3, 3)
+	g := newTestCluster(t, 3, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
 	name := g.machines[l].Name
@@ -86,19 +86,19 @@ func TestLeaderWithoutQuorumStepsDownAndWatchesEnd(t *testing.T) {
 	g.run(5 * time.Second)
 	assert.Greater(t, ended, 3*time.Second)
 	assert.Less(t, ended, 5100*time.Millisecond)
-	r, err := g.ask(c, &RangeRequest{Key: []byte("a"), Serializable: true}, time.Second)
+	r, err := g.do(c, &RangeRequest{Key: []byte("a"), Serializable: true}, time.Second)
 	require.NoError(t, err)
 	assert.NotNil(t, r)
 	begin := g.k.Now()
-	_, err = g.ask(c, &RangeRequest{Key: []byte("a")}, 17*time.Second)
+	_, err = g.do(c, &RangeRequest{Key: []byte("a")}, 17*time.Second)
 	require.EqualError(t, err, "context deadline exceeded")
 	assert.Equal(t, 17*time.Second, g.k.Now().Sub(begin))
 }
 
 // The leader's outgoing packets are dropped. Its TCP ACKs are lost too, so the streams toward it also stall. After the
 // partition heals, it follows the new leader.
-func TestALeaderThatNobodyHearsHearsNobody(t *testing.T) {
-	g := newGroup(t, 3, 3)
+func TestOutboundCutIsolatesLeaderInBothDirections(t *testing.T) {
+	g := newTestCluster(t, 3, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
 	c := g.client(g.machines[l].Name)
@@ -123,8 +123,8 @@ func TestALeaderThatNobodyHearsHearsNobody(t *testing.T) {
 	assert.Equal(t, g.server(next).id, g.server(l).lead)
 }
 
-func TestLaggardTakesASnapshot(t *testing.T) {
-	g := newGroup(t, 5, 3, "--snapshot-count=100", "--snapshot-catchup-entries=50")
+func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
+	g := newTestCluster(t, 5, 3, "--snapshot-count=100", "--snapshot-catchup-entries=50")
 	g.run(5 * time.Second)
 	l := g.leader()
 	lag := (l + 1) % 3
@@ -150,8 +150,8 @@ func TestLaggardTakesASnapshot(t *testing.T) {
 	assert.Equal(t, g.server(l).Revision(), g.server(lag).Revision())
 }
 
-func TestSIGTERMHandsTheLeadOver(t *testing.T) {
-	g := newGroup(t, 6, 3)
+func TestSIGTERMTransfersLeadership(t *testing.T) {
+	g := newTestCluster(t, 6, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
 	start := g.k.Now()
@@ -164,28 +164,28 @@ func TestSIGTERMHandsTheLeadOver(t *testing.T) {
 	assert.GreaterOrEqual(t, g.leader(), 0)
 }
 
-func TestWrongStarts(t *testing.T) {
-	g := newGroup(t, 7, 3)
+func TestMemberWithLostDataFailsToStart(t *testing.T) {
+	g := newTestCluster(t, 7, 3)
 	g.run(5 * time.Second)
 	i := (g.leader() + 1) % 3
 	g.members[i].Signal(1)
 	g.run(time.Second)
-	g.machines[i].Disk().Lose()
+	g.machines[i].Disk().Wipe()
 	g.restart(i)
 	var why string
-	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { why = s.Why })
+	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { why = s.Reason })
 	g.run(5 * time.Second)
 	assert.Contains(t, why, "has already been bootstrapped")
 	g.start(i, "existing", g.names()...)
 	code := 0
-	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { why, code = s.Why, s.Code })
+	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { why, code = s.Reason, s.Code })
 	g.run(5 * time.Second)
 	assert.Contains(t, why, "is out of range [lastIndex(0)]. Was the raft log corrupted, truncated, or lost?")
 	assert.Equal(t, 2, code)
 }
 
 func TestMemberIsReplaced(t *testing.T) {
-	g := newGroup(t, 8, 3)
+	g := newTestCluster(t, 8, 3)
 	g.run(10 * time.Second)
 	l := g.leader()
 	i := (l + 1) % 3
@@ -194,16 +194,16 @@ func TestMemberIsReplaced(t *testing.T) {
 	require.NoError(t, g.put(c, "k", "v"))
 	g.members[i].Signal(1)
 	g.run(time.Second)
-	_, err := g.ask(c, &MemberAddRequest{PeerURLs: []string{"https://m9:2380"}}, 5*time.Second)
+	_, err := g.do(c, &MemberAddRequest{PeerURLs: []string{"https://m9:2380"}}, 5*time.Second)
 	assert.Equal(t, error(ErrUnhealthy), err)
 	id := memberID([]string{"https://" + g.machines[i].Name + ":2380"}, "etcd-cluster")
-	_, err = g.ask(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
+	_, err = g.do(c, &MemberRemoveRequest{ID: id}, 5*time.Second)
 	require.NoError(t, err)
 	g.run(6 * time.Second)
-	r, err := g.ask(c, &MemberAddRequest{PeerURLs: []string{"https://" + g.machines[i].Name + ":2380"}}, 5*time.Second)
+	r, err := g.do(c, &MemberAddRequest{PeerURLs: []string{"https://" + g.machines[i].Name + ":2380"}}, 5*time.Second)
 	require.NoError(t, err)
 	assert.Len(t, r.(*MemberAddResponse).Members, 3)
-	g.machines[i].Disk().Lose()
+	g.machines[i].Disk().Wipe()
 	g.start(i, "existing", g.names()...)
 	g.run(6 * time.Second)
 	require.NotNil(t, g.server(i))
@@ -213,8 +213,8 @@ func TestMemberIsReplaced(t *testing.T) {
 
 // A restarted member receives from the leader on the stream that it dialed. Proposals that it forwards before the
 // leader has dialed back go through the pipeline and are not lost. A real member serves after 0.2 to 0.9 s.
-func TestRestartedMemberServesWhicheverStreamIsThereFirst(t *testing.T) {
-	g := newGroup(t, 1, 3)
+func TestRestartedMemberServesRegardlessOfStreamOrder(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
 	g.run(5 * time.Second)
 	for round := range 20 {
 		i := round % 3
@@ -229,8 +229,8 @@ func TestRestartedMemberServesWhicheverStreamIsThereFirst(t *testing.T) {
 }
 
 // A member that cannot write its WAL exits, and the others elect a new leader.
-func TestAFullDiskEndsAMember(t *testing.T) {
-	g := newGroup(t, 9, 3)
+func TestMemberExitsOnFullDisk(t *testing.T) {
+	g := newTestCluster(t, 9, 3)
 	g.run(5 * time.Second)
 	l := g.leader()
 	c := g.client(g.machines[(l+1)%3].Name)
@@ -240,13 +240,13 @@ func TestAFullDiskEndsAMember(t *testing.T) {
 	g.members[l].Wait(g.machines[l].Scope(), func(s hardware.ExitStatus) { ended = s })
 	require.NoError(t, g.put(c, "k", "v"), "the leader has sent it before it saved it: the next one commits it")
 	assert.Equal(t, hardware.ExitStatus{Code: 1,
-		Why: "failed to save Raft hard state and entries: no space left on device"}, ended)
+		Reason: "failed to save Raft hard state and entries: no space left on device"}, ended)
 }
 
 // A write costs eleven events: the request, two appends, three syncs, two acknowledgments, two commit notifications and
 // the response. The followers' acknowledgments of the commit would add two more.
-func TestEchoesOfACommitWakeNobody(t *testing.T) {
-	g := newGroup(t, 4, 3)
+func TestCommitAcksCostNoEvents(t *testing.T) {
+	g := newTestCluster(t, 4, 3)
 	g.run(5 * time.Second)
 	c := g.client(g.machines[g.leader()].Name)
 	require.NoError(t, g.put(c, "k", "v"))
@@ -259,9 +259,9 @@ func TestEchoesOfACommitWakeNobody(t *testing.T) {
 	require.InDelta(t, 11*writes, g.k.Steps()-steps-background, writes/4)
 }
 
-func TestOnlyAnEchoOfCommitNewsIsARepetition(t *testing.T) {
+func TestOnlyCommitAcksAreRedundant(t *testing.T) {
 	x := &peer{}
-	says := func(m *pb.Message, committed uint64) bool { return x.repeats(m, committed) }
+	says := func(m *pb.Message, committed uint64) bool { return x.isRedundantAck(m, committed) }
 	accepts := func(term, index uint64) *pb.Message {
 		return &pb.Message{Type: pb.MsgAppResp.Enum(), Term: &term, Index: &index}
 	}

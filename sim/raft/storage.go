@@ -19,9 +19,9 @@ type raftLog struct {
 	entries   []*pb.Entry         // entries[0] has the index first
 }
 
-// compactEvery is how many entries must be obsolete before the in-memory log is compacted. A heuristic: each compaction
+// logCompactionBatch is how many entries must be obsolete before the in-memory log is compacted. A heuristic: each compaction
 // copies the remaining entries, so it should be rare.
-const compactEvery = 1000
+const logCompactionBatch = 1000
 
 // entryOverhead is the approximate encoded size of an entry without its data, in bytes.
 const entryOverhead = 12
@@ -45,7 +45,7 @@ func (l *raftLog) Entries(low, high, maxSize uint64) ([]*pb.Entry, error) {
 	if low < l.first {
 		return nil, etcdraft.ErrCompacted
 	}
-	if high > l.last()+1 {
+	if high > l.lastIndex()+1 {
 		return nil, etcdraft.ErrUnavailable
 	}
 	entries := l.entries[low-l.first : high-l.first]
@@ -67,17 +67,17 @@ func (l *raftLog) Term(index uint64) (uint64, error) {
 		return 0, etcdraft.ErrCompacted
 	case index+1 == l.first:
 		return l.firstTerm, nil
-	case index > l.last():
+	case index > l.lastIndex():
 		return 0, etcdraft.ErrUnavailable
 	}
 	return l.entries[index-l.first].GetTerm(), nil
 }
 
 // LastIndex implements etcdraft.Storage.
-func (l *raftLog) LastIndex() (uint64, error) { return l.last(), nil }
+func (l *raftLog) LastIndex() (uint64, error) { return l.lastIndex(), nil }
 
-// last returns the index of the newest entry, or first-1 if the log is empty.
-func (l *raftLog) last() uint64 { return l.first + uint64(len(l.entries)) - 1 }
+// lastIndex returns the index of the newest entry, or first-1 if the log is empty.
+func (l *raftLog) lastIndex() uint64 { return l.first + uint64(len(l.entries)) - 1 }
 
 // FirstIndex implements etcdraft.Storage.
 func (l *raftLog) FirstIndex() (uint64, error) { return l.first, nil }
@@ -99,7 +99,7 @@ func (l *raftLog) append(entries []*pb.Entry) {
 
 // truncate drops the entry at index and all later entries.
 func (l *raftLog) truncate(index uint64) {
-	if index > l.last() {
+	if index > l.lastIndex() {
 		return
 	}
 	// Clipping makes the next append copy the log instead of overwriting a slice that was handed out.
@@ -108,7 +108,7 @@ func (l *raftLog) truncate(index uint64) {
 
 // compact drops the entries up to and including index.
 func (l *raftLog) compact(index uint64) {
-	if index < l.first || index > l.last() {
+	if index < l.first || index > l.lastIndex() {
 		return
 	}
 	l.firstTerm = l.entries[index-l.first].GetTerm()
@@ -116,8 +116,8 @@ func (l *raftLog) compact(index uint64) {
 	l.first = index + 1
 }
 
-// restart empties the log, so that it continues after the given snapshot.
-func (l *raftLog) restart(snapshot *pb.SnapshotMetadata) {
+// resetToSnapshot empties the log, so that it continues after the given snapshot.
+func (l *raftLog) resetToSnapshot(snapshot *pb.SnapshotMetadata) {
 	l.first = snapshot.GetIndex() + 1
 	l.firstTerm = snapshot.GetTerm()
 	l.entries = nil

@@ -27,27 +27,27 @@ func TestRaftLogAgreesWithMemoryStorage(t *testing.T) {
 			require.NoError(t, reference.Append(entries))
 		}
 		t.Repeat(map[string]func(*rapid.T){
-			"append": func(t *rapid.T) { appendFrom(t, log.last()+1) },
+			"append": func(t *rapid.T) { appendFrom(t, log.lastIndex()+1) },
 			"overwrite in a new term": func(t *rapid.T) {
 				term++
-				appendFrom(t, rapid.Uint64Range(1, log.last()+1).Draw(t, "from"))
+				appendFrom(t, rapid.Uint64Range(1, log.lastIndex()+1).Draw(t, "from"))
 			},
 			"compact": func(t *rapid.T) {
-				if log.first > log.last() {
+				if log.first > log.lastIndex() {
 					t.Skip("the log is empty")
 				}
-				index := rapid.Uint64Range(log.first, log.last()).Draw(t, "index")
+				index := rapid.Uint64Range(log.first, log.lastIndex()).Draw(t, "index")
 				log.compact(index)
 				require.NoError(t, reference.Compact(index))
 			},
 			"": func(t *rapid.T) {
-				for index := range log.last() + 2 {
+				for index := range log.lastIndex() + 2 {
 					want, wantErr := reference.Term(index)
 					got, err := log.Term(index)
 					require.Equal(t, wantErr, err, "index %d", index)
 					require.Equal(t, want, got, "index %d", index)
 				}
-				entries, err := log.Entries(log.first, log.last()+1, math.MaxUint64)
+				entries, err := log.Entries(log.first, log.lastIndex()+1, math.MaxUint64)
 				require.NoError(t, err)
 				returned = append(returned, entries)
 				copies = append(copies, slices.Clone(entries))

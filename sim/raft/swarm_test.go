@@ -20,17 +20,17 @@ var (
 )
 
 // swarmRun is a run in which clients send requests while random faults are injected.
-type swarm struct {
-	*group
+type swarmRun struct {
+	*testCluster
 	random  *sim.Stream
-	history history
+	history opHistory
 	writes  int
 	next    int
 	acked   int
 }
 
 // startClient starts a client that reads and writes keys sequentially, through either one member or all of them.
-func (w *swarm) drive(id int, until sim.Time) {
+func (w *swarmRun) startClient(id int, until sim.Time) {
 	names := w.names()
 	if id%2 == 0 {
 		names = names[id/2%len(names) : id/2%len(names)+1]
@@ -46,7 +46,7 @@ func (w *swarm) drive(id int, until sim.Time) {
 		finish := func(output string, err error) {
 			end := int64(w.k.Now())
 			if err != nil {
-				end = unanswered
+				end = neverReturned
 			} else {
 				w.acked++
 			}
@@ -76,7 +76,7 @@ func (w *swarm) drive(id int, until sim.Time) {
 }
 
 // injectFault injects a random fault of one of the given kinds into a random member.
-func (w *swarm) fault(kinds []int) {
+func (w *swarmRun) injectFault(kinds []int) {
 	i := w.random.IntN(len(w.machines))
 	m := w.machines[i]
 	switch kinds[w.random.IntN(len(kinds))] {
@@ -104,7 +104,7 @@ func (w *swarm) fault(kinds []int) {
 }
 
 // repair removes all faults and restarts anything that is down.
-func (w *swarm) repair() {
+func (w *swarmRun) repair() {
 	w.dc.Heal()
 	for i, m := range w.machines {
 		m.Disk().SetSlow(0, 0)
@@ -126,7 +126,7 @@ func runSwarm(t *testing.T, seed uint64) {
 	}()
 	sizes := [...]int{1, 3, 3, 3, 5}
 	flags := []string{"--snapshot-count=50", "--snapshot-catchup-entries=20"}
-	w := &swarm{group: newGroup(t, seed, sizes[seed%5], flags...)}
+	w := &swarmRun{testCluster: newTestCluster(t, seed, sizes[seed%5], flags...)}
 	w.random = w.k.Rand("swarm")
 	w.run(4 * time.Second)
 	var kinds []int
@@ -140,11 +140,11 @@ func runSwarm(t *testing.T, seed uint64) {
 	}
 	until := w.k.Now().Add(40 * time.Second)
 	for id := range 6 {
-		w.drive(id, until)
+		w.startClient(id, until)
 	}
 	for w.k.Now() < until {
 		w.run(w.random.Between(100*time.Millisecond, 3*time.Second))
-		w.fault(kinds)
+		w.injectFault(kinds)
 		if w.random.IntN(3) == 0 {
 			w.repair()
 		}
@@ -156,7 +156,7 @@ func runSwarm(t *testing.T, seed uint64) {
 	w.check(t)
 }
 
-func (w *swarm) check(t *testing.T) {
+func (w *swarmRun) check(t *testing.T) {
 	leaders := map[int64]string{} // the leader of each term
 	for _, e := range w.k.Trace().Events() {
 		if e.Reason != "BecameLeader" {
@@ -201,7 +201,7 @@ func TestSwarm(t *testing.T) {
 
 func TestSameSeedSameTrace(t *testing.T) {
 	digest := func() string {
-		g := newGroup(t, 77, 3)
+		g := newTestCluster(t, 77, 3)
 		c := g.client("m1", "m2", "m3")
 		g.run(5 * time.Second)
 		for range 20 {

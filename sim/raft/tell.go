@@ -14,17 +14,17 @@ import (
 
 // emitLeadershipChange emits trace events for changes of leadership. Missing heartbeats have no event of their own, so
 // an election is attributed to whatever happened to the silent machine.
-func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
+func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64) {
 	name := s.config.Name
 	switch {
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
 		s.term = s.node.BasicStatus().GetTerm()
 		id := s.scope.Emit(sim.Event{Level: sim.Story, Reason: "BecameLeader", Object: "etcdmember/" + name,
 			Message: fmt.Sprintf("%s was elected leader at term %d", name, s.term), Details: sim.Details{Count: int64(s.term)},
-			Cause: s.leaderless})
+			Cause: s.leaderLostEvent})
 		s.kernel.Because(id)
-		s.tellQuorumRegained()
-		s.leaderless = 0
+		s.emitQuorumRegained()
+		s.leaderLostEvent = 0
 	case wasRole == etcdraft.StateLeader && s.role != etcdraft.StateLeader:
 		reason, text := "SteppedDown", name+" is no longer leader"
 		event := sim.Event{Level: sim.Story, Object: "etcdmember/" + s.config.Name}
@@ -34,34 +34,34 @@ func (s *Server) tellLeadership(wasRole etcdraft.StateType, wasLead uint64) {
 			text = fmt.Sprintf("%s stepped down: it was told of a higher term, %d", name, term)
 		default:
 			text = name + " stepped down: it did not hear from a majority of the members within an election timeout"
-			event.Cause = s.hindrance(s.kernel.Now().Add(-s.config.Election))
+			event.Cause = s.stallCause(s.kernel.Now().Add(-s.config.Election))
 			event.Setting, event.Wait = "election-timeout", s.config.Election
 		}
 		event.Reason, event.Message = reason, text
-		s.leaderless = s.scope.Emit(event)
-		s.kernel.Because(s.leaderless)
+		s.leaderLostEvent = s.scope.Emit(event)
+		s.kernel.Because(s.leaderLostEvent)
 	case s.lead == etcdraft.None && wasLead != etcdraft.None:
 		event := sim.Event{Level: sim.Detail, Reason: "LostLeader", Object: "etcdmember/" + s.config.Name}
 		if s.role == etcdraft.StatePreCandidate || s.role == etcdraft.StateCandidate {
-			event.Cause = s.unheard(wasLead, s.heardAt)
-			event.Setting, event.Wait = "election-timeout", s.kernel.Now().Sub(s.heardAt)
+			event.Cause = s.peerSilenceCause(wasLead, s.lastLeaderContact)
+			event.Setting, event.Wait = "election-timeout", s.kernel.Now().Sub(s.lastLeaderContact)
 			event.Message = fmt.Sprintf("%s has not heard from the leader for %s and starts an election", name,
 				event.Wait.Round(100*time.Millisecond))
 		}
-		s.leaderless = s.scope.Emit(event)
-		s.kernel.Because(s.leaderless)
+		s.leaderLostEvent = s.scope.Emit(event)
+		s.kernel.Because(s.leaderLostEvent)
 	case s.lead != etcdraft.None && wasLead == etcdraft.None:
-		s.tellQuorumRegained()
-		s.leaderless = 0
+		s.emitQuorumRegained()
+		s.leaderLostEvent = 0
 	}
 }
 
 // peerSilenceCause returns the trace event that may explain why a member has sent nothing since the given time: a fault
 // of the member, of the network path, or of the disk that it syncs before sending.
-func (s *Server) unheard(id uint64, since sim.Time) sim.EventID {
-	for _, x := range s.peers.order {
+func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
+	for _, x := range s.peers.list {
 		if m := s.machineOf(x); x.id == id && m != nil {
-			return cmp.Or(s.process.Unheard(m, s.process.Name, since), m.Disk().Slowed(s.config.Heartbeat, since))
+			return cmp.Or(s.process.SilenceCause(m, s.process.Name, since), m.Disk().SlowCause(s.config.Heartbeat, since))
 		}
 	}
 	return 0
@@ -70,7 +70,7 @@ func (s *Server) unheard(id uint64, since sim.Time) sim.EventID {
 // stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
 // unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
 // fault that broke the quorum), and whether the member's own disk was slow.
-func (s *Server) hindrance(since sim.Time) sim.EventID {
+func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if s.cluster == nil { // the member is still starting
 		return 0
 	}
@@ -79,7 +79,7 @@ func (s *Server) hindrance(since sim.Time) sim.EventID {
 		if m.IsLearner || m.ID == s.id {
 			continue
 		}
-		if id := s.unheard(m.ID, since); id != 0 {
+		if id := s.peerSilenceCause(m.ID, since); id != 0 {
 			if m.ID == s.lead {
 				return id
 			}
@@ -90,7 +90,7 @@ func (s *Server) hindrance(since sim.Time) sim.EventID {
 	if spare := (s.cluster.voters() - 1) / 2; len(lost) > spare {
 		return lost[spare]
 	}
-	return s.process.Machine().Disk().Slowed(s.config.Heartbeat, since)
+	return s.process.Machine().Disk().SlowCause(s.config.Heartbeat, since)
 }
 
 // machineOf returns the machine that a peer's URL points to, nil if there is none.
@@ -105,22 +105,22 @@ func (s *Server) machineOf(x *peer) *hardware.Machine {
 	return s.process.Machine().Datacenter().Machine(host)
 }
 
-func (s *Server) tellQuorumLost() {
+func (s *Server) emitQuorumLost() {
 	if s.quorumLost || len(s.cluster.members) < 2 {
 		return
 	}
 	s.quorumLost = true
 	s.scope.Emit(sim.Event{Level: sim.Story, Reason: "QuorumLost", Object: "etcdmember/" + s.config.Name,
-		Cause: s.leaderless,
+		Cause: s.leaderLostEvent,
 		Message: s.config.Name + " has had no leader for three election timeouts: " +
 			"nothing can be written through it"})
 }
 
-func (s *Server) tellQuorumRegained() {
+func (s *Server) emitQuorumRegained() {
 	if !s.quorumLost {
 		return
 	}
 	s.quorumLost = false
 	s.scope.Emit(sim.Event{Level: sim.Story, Reason: "QuorumRegained", Object: "etcdmember/" + s.config.Name,
-		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().EndOf(s.leaderless)})
+		Message: s.config.Name + " has a leader again", Cause: s.kernel.Trace().RecoveryOf(s.leaderLostEvent)})
 }

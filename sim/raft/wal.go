@@ -43,14 +43,14 @@ func (w *writeAheadLog) sync(s *Server) { w.log.Sync(s.scope, s.onSynced) }
 
 // release discards the records that the database covers up to index. All records must be synced.
 func (w *writeAheadLog) release(index uint64) {
-	stated := false
+	sawState := false
 	w.log.Release(func(record any) bool {
 		switch r := record.(type) {
 		case *pb.Entry:
 			return r.GetIndex() > index
 		case *pb.HardState: // keep only the newest hard state
-			last := !stated
-			stated = true
+			last := !sawState
+			sawState = true
 			return last
 		}
 		return true

@@ -11,16 +11,16 @@ import (
 //
 // Models clientv3's watcher (client/v3/watch.go, v3.6): a broken stream is reopened at the revision after the last one
 // seen.
-type watch struct {
-	client  *Client
-	request WatchRequest
-	on      func(*WatchResponse)
-	call    *call
-	next    int64 // the revision to resume from; 0 if not known yet
-	created bool
-	broken  bool // the watch is waiting for a connection
-	backoff time.Duration
-	retry   sim.Timer
+type clientWatch struct {
+	client       *Client
+	request      WatchRequest
+	onResponse   func(*WatchResponse)
+	call         *clientCall
+	nextRevision int64 // the revision to resume from; 0 if not known yet
+	created      bool
+	awaitingConn bool // the watch is waiting for a connection
+	backoff      time.Duration
+	retry        sim.Timer
 }
 
 // Watch opens a watch and calls on for every response, in the scope of the client's process. The callback must not
@@ -28,7 +28,7 @@ type watch struct {
 // clientv3, the client resumes the watch from the last revision seen after losing a connection or member. Only
 // compaction, a rejection, the loss of the leader (with RequireLeader) or Close ends it.
 func (c *Client) Watch(request *WatchRequest, on func(*WatchResponse)) (cancel func()) {
-	w := &watch{client: c, request: *request, on: on, next: request.StartRevision, backoff: time.Millisecond}
+	w := &clientWatch{client: c, request: *request, onResponse: on, nextRevision: request.StartRevision, backoff: time.Millisecond}
 	c.watches = append(c.watches, w)
 	w.open()
 	return w.close
@@ -37,46 +37,46 @@ func (c *Client) Watch(request *WatchRequest, on func(*WatchResponse)) (cancel f
 // RequestProgress requests a progress notification on every watch of the client.
 func (c *Client) RequestProgress() {
 	for _, sc := range c.conns {
-		if sc.state == ready {
-			sc.send(&call{client: c, frame: c.frame(&WatchProgressRequest{})})
+		if sc.state == connReady {
+			sc.send(&clientCall{client: c, frame: c.newFrame(&WatchProgressRequest{})})
 		}
 	}
 }
 
-func (w *watch) close() {
+func (w *clientWatch) close() {
 	if w.call != nil {
-		w.call.giveUp()
+		w.call.cancel()
 	}
 	w.retry.Stop()
-	w.on = nil
-	w.forget()
+	w.onResponse = nil
+	w.unregister()
 }
 
-func (w *watch) forget() {
+func (w *clientWatch) unregister() {
 	c := w.client
-	c.watches = slices.DeleteFunc(c.watches, func(other *watch) bool { return other == w })
+	c.watches = slices.DeleteFunc(c.watches, func(other *clientWatch) bool { return other == w })
 }
 
 // open opens a new stream for the watch.
-func (w *watch) open() {
-	w.broken = false
-	if w.on == nil {
+func (w *clientWatch) open() {
+	w.awaitingConn = false
+	if w.onResponse == nil {
 		return
 	}
 	c := w.client
 	request := w.request
-	request.StartRevision = w.next
-	w.call = &call{client: c, frame: c.frame(&request), stream: true, message: w.message, done: w.ended}
+	request.StartRevision = w.nextRevision
+	w.call = &clientCall{client: c, frame: c.newFrame(&request), stream: true, onMessage: w.onMessage, done: w.onStreamEnd}
 	w.call.try()
 }
 
-func (w *watch) message(msg any) {
+func (w *clientWatch) onMessage(msg any) {
 	r := msg.(*WatchResponse)
 	w.backoff = time.Millisecond
 	switch {
 	case r.Created && !r.Canceled:
-		if w.next == 0 {
-			w.next = r.Header.Revision + 1
+		if w.nextRevision == 0 {
+			w.nextRevision = r.Header.Revision + 1
 		}
 		if w.created { // clientv3 reports Created only once
 			return
@@ -91,31 +91,31 @@ func (w *watch) message(msg any) {
 		w.end(&last)
 		return
 	case len(r.Events) > 0:
-		w.next = r.Events[len(r.Events)-1].Kv.ModRevision + 1
-	case r.Header.Revision >= w.next: // a progress notification
-		w.next = r.Header.Revision + 1
+		w.nextRevision = r.Events[len(r.Events)-1].Kv.ModRevision + 1
+	case r.Header.Revision >= w.nextRevision: // a progress notification
+		w.nextRevision = r.Header.Revision + 1
 	}
-	if w.on != nil {
-		w.on(r)
+	if w.onResponse != nil {
+		w.onResponse(r)
 	}
 }
 
-func (w *watch) end(last *WatchResponse) {
-	on := w.on
-	w.on = nil
+func (w *clientWatch) end(last *WatchResponse) {
+	on := w.onResponse
+	w.onResponse = nil
 	if w.call != nil {
-		w.call.giveUp()
+		w.call.cancel()
 	}
-	w.forget()
+	w.unregister()
 	if on != nil {
 		on(last)
 	}
 }
 
 // onStreamEnd reopens the watch on a new stream, unless the error is permanent.
-func (w *watch) ended(_ any, err error) {
+func (w *clientWatch) onStreamEnd(_ any, err error) {
 	w.call = nil
-	if w.on == nil {
+	if w.onResponse == nil {
 		return
 	}
 	code := CodeOf(err)
@@ -124,14 +124,14 @@ func (w *watch) ended(_ any, err error) {
 		return
 	}
 	if !w.client.Connected() { // no endpoint is connected, so resume when one is
-		w.broken = true
+		w.awaitingConn = true
 		return
 	}
-	w.later()
+	w.reopenAfterBackoff()
 }
 
-func (w *watch) later() {
-	w.broken = false
+func (w *clientWatch) reopenAfterBackoff() {
+	w.awaitingConn = false
 	w.backoff = min(w.backoff+w.backoff/4+1, watchMaxBackoff)
 	w.retry = w.client.scope().After(w.backoff, "watch back-off", w.open)
 }
@@ -140,8 +140,8 @@ func (w *watch) later() {
 // 100 ms retry loop.
 func (c *Client) resumeWatches() {
 	for _, w := range c.watches {
-		if w.broken {
-			w.broken = false
+		if w.awaitingConn {
+			w.awaitingConn = false
 			w.retry = c.scope().After(time.Duration(c.random().Int64N(int64(watchMaxBackoff))), "watch back-off", w.open)
 		}
 	}

@@ -15,13 +15,13 @@ import (
 // v3.6). Each watch is a separate call; package etcdapi multiplexes a real client's watches onto one stream. Leaves
 // out: slow watchers.
 type watchServer struct {
-	server   *Server
-	streams  []*watchStream
-	missed   int // number of consecutive monitor checks that found no leader
-	monitor  sim.Timer
-	syncing  bool
-	progress sim.Timer
-	later    []func() // requests waiting for a database commit or defragmentation to finish
+	server        *Server
+	streams       []*watchStream
+	noLeaderCount int // number of consecutive monitor checks that found no leader
+	monitor       sim.Timer
+	syncing       bool
+	progress      sim.Timer
+	blockedReads  []func() // requests waiting for a database commit or defragmentation to finish
 }
 
 // watchStream is one watch of one client.
@@ -37,9 +37,9 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 	if len(r.Key) == 0 { // treat an empty key as \x00, the smallest key
 		r.Key = []byte{0}
 	}
-	if reason := w.refusal(r); reason != "" {
+	if reason := w.rejectReason(r); reason != "" {
 		call.stream(WatchResponse{Header: s.header(), Created: true, Canceled: true, CancelReason: reason})
-		call.answer(nil, nil)
+		call.respond(nil, nil)
 		return
 	}
 	stream := w.add(call, r)
@@ -53,11 +53,11 @@ func (w *watchServer) open(call *serverCall, r *WatchRequest) {
 }
 
 // rejectReason returns why a watch request is invalid, or "" if it is valid.
-func (w *watchServer) refusal(r *WatchRequest) string {
+func (w *watchServer) rejectReason(r *WatchRequest) string {
 	if r.StartRevision < 0 {
 		return ErrCompacted.Text
 	}
-	if end := lastKey(r.Key, r.RangeEnd); end != nil && bytes.Compare(r.Key, end) >= 0 {
+	if end := rangeEnd(r.Key, r.RangeEnd); end != nil && bytes.Compare(r.Key, end) >= 0 {
 		return "mvcc: watcher range is empty"
 	}
 	return ""
@@ -72,7 +72,7 @@ func (w *watchServer) add(call *serverCall, r *WatchRequest) *watchStream {
 
 // progressState responds to a progress request for one stream's watches (mvcc.watchableStore.progressIfSync). Before
 // 3.4.25 and 3.5.8, a member reported its revision even if the watches had not reached it.
-func (w *watchServer) state(conn *clientConn, r *WatchStateRequest) *WatchStateResponse {
+func (w *watchServer) progressState(conn *clientConn, r *WatchStateRequest) *WatchStateResponse {
 	s := w.server
 	synced := 0
 	for _, call := range conn.calls {
@@ -81,7 +81,7 @@ func (w *watchServer) state(conn *clientConn, r *WatchStateRequest) *WatchStateR
 			synced++
 		}
 	}
-	waits := since(s.config.Version, 25, 8)
+	waits := hasBackport(s.config.Version, 25, 8)
 	return &WatchStateResponse{Header: s.header(), Progress: !waits || synced > 0 && synced == len(r.Watches)}
 }
 
@@ -96,7 +96,7 @@ func (x *watchStream) compacted(revision int64) {
 	s.scope.After(0, "compacted", func() {
 		x.call.stream(WatchResponse{Header: s.header(), CompactRevision: revision, Canceled: true,
 			CancelReason: ErrCompacted.Text})
-		x.call.answer(nil, nil)
+		x.call.respond(nil, nil)
 		x.close()
 	})
 }
@@ -115,7 +115,7 @@ func (x *watchStream) close() {
 
 // WatchSyncInterval is the period of the loop that sends past events to unsynced watches
 // (watchableStore.syncWatchersLoop).
-const WatchSyncEvery = 100 * time.Millisecond
+const WatchSyncInterval = 100 * time.Millisecond
 
 // sync schedules the delivery of past events to unsynced watchers for the next run of the 100 ms sync loop.
 func (w *watchServer) sync() {
@@ -124,7 +124,7 @@ func (w *watchServer) sync() {
 		return
 	}
 	w.syncing = true
-	turn := WatchSyncEvery - s.kernel.Now().Sub(s.started)%WatchSyncEvery
+	turn := WatchSyncInterval - s.kernel.Now().Sub(s.started)%WatchSyncInterval
 	s.scope.After(turn, "watch sync", func() {
 		w.syncing = false
 		s.store.Sync()
@@ -162,21 +162,21 @@ func (w *watchServer) requestProgress(call *serverCall) {
 			x.call.stream(WatchResponse{Header: w.server.header()})
 		}
 	}
-	call.answer(nil, nil)
+	call.respond(nil, nil)
 }
 
 // onLeaderChange starts the leader monitor if there is no leader. The monitor checks once per election timeout, counted
 // from the member's start. After three consecutive checks without a leader, it ends the streams that require one.
-func (w *watchServer) leaderSeen() {
+func (w *watchServer) onLeaderChange() {
 	s := w.server
 	if s.lead != 0 || w.monitor.Pending() {
 		return
 	}
-	w.missed = 0
-	w.lookAgain()
+	w.noLeaderCount = 0
+	w.scheduleLeaderCheck()
 }
 
-func (w *watchServer) lookAgain() {
+func (w *watchServer) scheduleLeaderCheck() {
 	s := w.server
 	wait := s.config.Election - s.kernel.Now().Sub(s.started)%s.config.Election
 	w.monitor = s.scope.AfterRun(wait, "leader monitor", w)
@@ -186,27 +186,27 @@ func (w *watchServer) lookAgain() {
 func (w *watchServer) Run() {
 	s := w.server
 	if s.lead != 0 {
-		w.missed = 0
+		w.noLeaderCount = 0
 		return
 	}
-	w.missed++
-	if w.missed == maxNoLeaderCount {
-		s.tellQuorumLost()
+	w.noLeaderCount++
+	if w.noLeaderCount == maxNoLeaderCount {
+		s.emitQuorumLost()
 	}
-	if w.missed >= maxNoLeaderCount {
-		s.kernel.Because(s.leaderless)
+	if w.noLeaderCount >= maxNoLeaderCount {
+		s.kernel.Because(s.leaderLostEvent)
 		for _, x := range slices.Clone(w.streams) {
 			if x.call.requiresLeader() {
-				x.call.answer(nil, ErrNoLeader)
+				x.call.respond(nil, ErrNoLeader)
 				x.close()
 			}
 		}
 	}
-	w.lookAgain()
+	w.scheduleLeaderCheck()
 }
 
 // rangeEnd returns the first key after a range, or nil if the range is unbounded.
-func lastKey(key, end []byte) []byte {
+func rangeEnd(key, end []byte) []byte {
 	switch {
 	case len(end) == 0: // a single key
 		return append(bytes.Clone(key), 0)

@@ -17,11 +17,11 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 	for _, block := range strings.Split("\n"+string(text), "\n### ")[1:] {
 		script, recorded, _ := strings.Cut(block, "\n--- ")
 		t.Run(strings.SplitN(script, ";", 2)[0], func(t *testing.T) {
-			l := newLab()
+			l := newFakeCluster()
 			session := NewSession(l, "admin")
 			assert.Empty(t, Check(script, l.spec))
-			require.Zero(t, l.typed(t, session, "mkdir empty; cd empty").Exit)
-			got := l.typed(t, session, script)
+			require.Zero(t, l.runScript(t, session, "mkdir empty; cd empty").Exit)
+			got := l.runScript(t, session, script)
 			said := strings.TrimRight(fmt.Sprintf("%d\n%s", got.Exit, got.Stdout), "\n")
 			assert.Equal(t, strings.TrimRight(recorded, "\n"), said, "%s\n%s", script, got.Stderr)
 		})

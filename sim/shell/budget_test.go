@@ -10,7 +10,7 @@ import (
 
 // A script that would loop forever, recurse endlessly or exhaust memory while almost no virtual time passes is
 // terminated with a single error message. The session remains usable.
-func TestWhatWouldNeverEndIsEnded(t *testing.T) {
+func TestRunawayScriptsAreTerminated(t *testing.T) {
 	const steps, processes, text, nesting = "ended after more than 300000 steps within a second; a loop wants a sleep",
 		"ended after more than 5000 processes within a second; a loop wants a sleep",
 		"ended after more than 64 MiB of text within a second; a loop wants a sleep",
@@ -39,41 +39,41 @@ func TestWhatWouldNeverEndIsEnded(t *testing.T) {
 		t.Run(script, func(t *testing.T) {
 			thorough.OneOf(3, t)
 			t.Parallel()
-			l := newLab()
+			l := newFakeCluster()
 			session := NewSession(l, "admin")
-			got := l.typed(t, session, script)
+			got := l.runScript(t, session, script)
 			assert.Equal(t, "bash: "+want+"\n", got.Stderr, script)
 			assert.Empty(t, got.Stdout, script)
-			assert.Equal(t, Result{Stdout: "on\n"}, l.typed(t, session, "echo on"), script)
+			assert.Equal(t, Result{Stdout: "on\n"}, l.runScript(t, session, "echo on"), script)
 			assert.Less(t, l.kernel.Trace().Len(), 10_000, "%s: each event is looked at again and again", script)
 		})
 	}
 }
 
-func TestSeqEndsWhenNobodyReads(t *testing.T) {
-	l := newLab()
-	assert.Equal(t, Result{Stdout: "1\n2\n"}, l.typed(t, NewSession(l, "admin"), "seq 1000000000 | head -n2"))
-	assert.Equal(t, Result{Stdout: "3 2 1\n"}, l.typed(t, NewSession(l, "admin"), "seq -s ' ' 3 -1 1; seq 2 1"))
+func TestSeqStopsWhenPipeIsClosed(t *testing.T) {
+	l := newFakeCluster()
+	assert.Equal(t, Result{Stdout: "1\n2\n"}, l.runScript(t, NewSession(l, "admin"), "seq 1000000000 | head -n2"))
+	assert.Equal(t, Result{Stdout: "3 2 1\n"}, l.runScript(t, NewSession(l, "admin"), "seq -s ' ' 3 -1 1; seq 2 1"))
 }
 
-func TestADiskHasASize(t *testing.T) {
+func TestWritesFailWhenDiskIsFull(t *testing.T) {
 	thorough.Skip(t)
-	l := newLab()
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	got := l.typed(t, session, "seq 1000000 > g; while sleep 1 && cat g >> h; do :; done; echo x > y; rm h; echo x > y; cat y")
+	got := l.runScript(t, session, "seq 1000000 > g; while sleep 1 && cat g >> h; do :; done; echo x > y; rm h; echo x > y; cat y")
 	assert.Equal(t, Result{Stdout: "x\n", Stderr: "cat: write error: No space left on device\n"}, got)
 }
 
-func TestLargeFilesAreComparedSoon(t *testing.T) {
-	l := newLab()
-	got := l.typed(t, NewSession(l, "admin"), "yes | head -50000 > a; yes | head -49999 > b; diff a b; "+
+func TestDiffIsFastOnLargeFiles(t *testing.T) {
+	l := newFakeCluster()
+	got := l.runScript(t, NewSession(l, "admin"), "yes | head -50000 > a; yes | head -49999 > b; diff a b; "+
 		"(seq 5; yes | head -9999) > a; (seq 6; yes | head -9999) > b; diff a b")
 	assert.Equal(t, Result{Exit: 1, Stdout: "50000d49999\n< y\n5a6\n> 6\n"}, got)
 }
 
 func TestWidthsOutOfRangeAreRefused(t *testing.T) {
-	l := newLab()
-	got := l.typed(t, NewSession(l, "admin"), "echo a | base64 -w -5; echo '[1]' | jq --indent -1 .; echo '[1]' | jq --indent -5 .")
+	l := newFakeCluster()
+	got := l.runScript(t, NewSession(l, "admin"), "echo a | base64 -w -5; echo '[1]' | jq --indent -1 .; echo '[1]' | jq --indent -5 .")
 	assert.Equal(t, Result{Exit: 2, Stdout: "[\n\t1\n]\n", Stderr: "base64: invalid wrap size: '-5'\n" +
 		"jq: --indent takes a number between -1 and 7\n"}, got)
 }

@@ -26,18 +26,18 @@ type Issue struct {
 // Check validates a script without running it. It reports syntax errors, unsupported shell features, unknown commands
 // and invalid arguments. The only variables it expands are those of for loops over literal words. The scripts in before
 // ran earlier in the same shell and may have defined functions or aliases.
-func Check(text string, s *spec.Cluster, before ...string) []Issue {
-	file, err := parse(text, nil)
+func Check(text string, s *spec.ClusterSpec, before ...string) []Issue {
+	file, err := parseScript(text, nil)
 	if err != nil {
-		var wrong syntax.ParseError
-		if errors.As(err, &wrong) {
-			return []Issue{{int(wrong.Pos.Offset()), wrong.Text}}
+		var parseErr syntax.ParseError
+		if errors.As(err, &parseErr) {
+			return []Issue{{int(parseErr.Pos.Offset()), parseErr.Text}}
 		}
 		return []Issue{{0, err.Error()}}
 	}
 	defined := map[string]bool{}
 	for _, script := range append(before, text) {
-		define(defined, script)
+		collectDefinitions(defined, script)
 	}
 	var issues []Issue
 	var loops []*syntax.ForClause
@@ -58,10 +58,10 @@ func Check(text string, s *spec.Cluster, before ...string) []Issue {
 				break
 			}
 			// A sourced file may define any command, but is unlikely to redefine fault.
-			if defined[anything] && node.Args[0].Lit() != "fault" {
+			if defined[sourcedCommands] && node.Args[0].Lit() != "fault" {
 				break
 			}
-			for _, variables := range turns(loops, node) {
+			for _, variables := range loopBindings(loops, node) {
 				for _, issue := range checkCall(node, s, variables) {
 					if !slices.Contains(issues, issue) {
 						issues = append(issues, issue)
@@ -74,17 +74,17 @@ func Check(text string, s *spec.Cluster, before ...string) []Issue {
 	return issues
 }
 
-// Calls reports whether text invokes at least one known command. It returns false for prose and for text that does not
+// InvokesCommand reports whether text invokes at least one known command. It returns false for prose and for text that does not
 // parse as a script.
-func Calls(text string) (found bool) {
-	file, err := parse(text, nil)
+func InvokesCommand(text string) (found bool) {
+	file, err := parseScript(text, nil)
 	if err != nil {
 		return false
 	}
 	syntax.Walk(file, func(node syntax.Node) bool {
 		if call, is := node.(*syntax.CallExpr); is && len(call.Args) > 0 {
 			name := call.Args[0].Lit()
-			found = found || name != "" && find(path.Base(name)) != nil
+			found = found || name != "" && findCommand(path.Base(name)) != nil
 		}
 		return !found
 	})
@@ -93,24 +93,24 @@ func Calls(text string) (found bool) {
 
 // loopBindings returns the loop variables that a command sees in each iteration of its enclosing for loops, where their
 // values are statically known.
-func turns(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
+func loopBindings(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 	all := []map[string]string{{}}
 	for _, loop := range loops {
 		over, is := loop.Loop.(*syntax.WordIter)
 		if !is || node.Pos().Offset() < loop.DoPos.Offset() || node.End().Offset() > loop.End().Offset() ||
-			assigns(loop, over.Name.Value) {
+			assignsVariable(loop, over.Name.Value) {
 			continue
 		}
 		var next []map[string]string
 		for _, variables := range all {
 			for _, item := range over.Items {
-				value, known := literal(item, variables)
+				value, known := expandLiteral(item, variables)
 				if !known || strings.ContainsAny(value, " *?[{~") || len(next) > maxIssues {
 					return all // the values are unknown, so ignore this loop and any inner ones
 				}
-				turn := maps.Clone(variables)
-				turn[over.Name.Value] = value
-				next = append(next, turn)
+				bindings := maps.Clone(variables)
+				bindings[over.Name.Value] = value
+				next = append(next, bindings)
 			}
 		}
 		all = next
@@ -123,15 +123,15 @@ func turns(loops []*syntax.ForClause, node syntax.Node) []map[string]string {
 const maxIssues = 100
 
 // sourcedCommands is the key that marks a script as sourcing a file, which may define arbitrary commands.
-const anything = "source"
+const sourcedCommands = "source"
 
 // collectDefinitions adds the functions and aliases that script defines to names.
-func define(names map[string]bool, script string) {
+func collectDefinitions(names map[string]bool, script string) {
 	if !strings.Contains(script, "(") && !strings.Contains(script, "function ") && !strings.Contains(script, "alias ") &&
 		!strings.Contains(script, "source ") && !strings.Contains(script, ". ") {
 		return
 	}
-	file, err := parse(script, nil)
+	file, err := parseScript(script, nil)
 	if err != nil {
 		return // the syntax error is reported when that script itself is checked
 	}
@@ -145,9 +145,9 @@ func define(names map[string]bool, script string) {
 			}
 			switch node.Args[0].Lit() {
 			case "source", ".":
-				names[anything] = true
+				names[sourcedCommands] = true
 			case "alias":
-				text, _ := literal(node.Args[1], nil)
+				text, _ := expandLiteral(node.Args[1], nil)
 				name, _, _ := strings.Cut(text, "=")
 				names[name] = true
 			}
@@ -157,7 +157,7 @@ func define(names map[string]bool, script string) {
 }
 
 // assignsVariable reports whether script contains an assignment to the named variable.
-func assigns(script syntax.Node, variable string) (found bool) {
+func assignsVariable(script syntax.Node, variable string) (found bool) {
 	syntax.Walk(script, func(node syntax.Node) bool {
 		assign, is := node.(*syntax.Assign)
 		found = found || is && assign.Name != nil && assign.Name.Value == variable
@@ -166,28 +166,28 @@ func assigns(script syntax.Node, variable string) (found bool) {
 	return found
 }
 
-func checkCall(node *syntax.CallExpr, s *spec.Cluster, variables map[string]string) []Issue {
+func checkCall(node *syntax.CallExpr, s *spec.ClusterSpec, variables map[string]string) []Issue {
 	if len(node.Args) == 0 {
 		return nil
 	}
-	name, known := literal(node.Args[0], variables)
+	name, known := expandLiteral(node.Args[0], variables)
 	if !known {
 		return nil
 	}
 	at := func(i int) int { return int(node.Args[min(i, len(node.Args)-1)].Pos().Offset()) }
-	command, check := find(name), checkOf(name)
+	command, check := findCommand(name), argumentChecker(name)
 	switch {
 	case strings.Contains(name, "/") || command == nil && slices.Contains(packages.Components(), name):
 		return nil // the command is an executable file, whose existence is only known at run time
 	case command == nil:
 		return []Issue{{at(0), fmt.Sprintf("unknown command %q%s; ksim help commands  lists them", name,
-			program.Nearest(name, Names()))}}
+			program.DidYouMean(name, CommandNames()))}}
 	case check == nil:
 		return nil
 	}
 	var args []string
 	for _, word := range node.Args {
-		text, known := literal(word, variables)
+		text, known := expandLiteral(word, variables)
 		if !known {
 			return nil
 		}
@@ -202,21 +202,21 @@ func checkCall(node *syntax.CallExpr, s *spec.Cluster, variables map[string]stri
 
 // argumentChecker returns the function that statically validates the arguments of the named program, or nil if there is
 // none. In its arguments, args[0] is the program name.
-func checkOf(name string) func(args []string, s *spec.Cluster) []program.Issue {
+func argumentChecker(name string) func(args []string, s *spec.ClusterSpec) []program.Issue {
 	switch name {
 	case "fault":
 		return checkFault
 	case "ssh":
 		return checkSSH
 	case "k", "kubectl":
-		return func(args []string, _ *spec.Cluster) []program.Issue { return kubectl.Check(args) }
+		return func(args []string, _ *spec.ClusterSpec) []program.Issue { return kubectl.Check(args) }
 	}
 	return nil
 }
 
 // expandLiteral returns the text of a shell word. known is false if the word needs any expansion other than of the
 // given variables.
-func literal(w *syntax.Word, variables map[string]string) (text string, known bool) {
+func expandLiteral(w *syntax.Word, variables map[string]string) (text string, known bool) {
 	for _, part := range w.Parts {
 		switch part := part.(type) {
 		case *syntax.Lit:
@@ -224,7 +224,7 @@ func literal(w *syntax.Word, variables map[string]string) (text string, known bo
 		case *syntax.SglQuoted:
 			text += part.Value
 		case *syntax.DblQuoted:
-			inner, known := literal(&syntax.Word{Parts: part.Parts}, variables)
+			inner, known := expandLiteral(&syntax.Word{Parts: part.Parts}, variables)
 			if !known {
 				return "", false
 			}

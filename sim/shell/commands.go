@@ -37,10 +37,10 @@ func commands() []*command {
 	short.Usage = "k ..."
 	short.Help = "short for kubectl, as most people have it"
 	return slices.Concat([]*command{faultCommand(), kubectl.Program(), &short}, editors(), etcdctl.Programs(),
-		explained(sshCommand(), scpCommand()), explained(shellutils.Runners()...), shellutils.Builtins(), bash.Builtins(),
-		explained(coreutils.Programs()...), explained(hostctl.Programs()...), explained(hostctl.Information()...),
+		withHelpFlag(sshCommand(), scpCommand()), withHelpFlag(shellutils.Runners()...), shellutils.Builtins(), bash.Builtins(),
+		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.InfoPrograms()...),
 		[]*command{kubeadm.Program()},
-		explained(apt.Programs()...), explained(fetch.Programs()...), refused(), explained(waitCommand()),
+		withHelpFlag(apt.Programs()...), withHelpFlag(fetch.Programs()...), unsupportedCommands(), withHelpFlag(waitCommand()),
 		[]*command{helpCommand()})
 }
 
@@ -59,7 +59,7 @@ func editors() []*command {
 
 // unsupportedCommands returns stubs for programs that ksim does not model. Each fails with a suggestion of what to use
 // instead.
-func refused() []*command {
+func unsupportedCommands() []*command {
 	var list []*command
 	for _, r := range [][2]string{
 		{"less", "there is no screen to page on; use cat, head, tail or grep"},
@@ -85,7 +85,7 @@ func refused() []*command {
 
 // commandFinder returns a function that looks up commands by name. Unlike findCommand, which rebuilds the command list
 // on every call, it uses a map cached per cluster.
-func finder(cluster Cluster) func(name string) *command {
+func commandFinder(cluster Cluster) func(name string) *command {
 	type key struct{}
 	byName := cluster.Kernel().Memo(key{}, func() any {
 		all := map[string]*command{}
@@ -97,7 +97,7 @@ func finder(cluster Cluster) func(name string) *command {
 		return all
 	}).(map[string]*command)
 	return func(name string) *command {
-		if kubectl.IsRelease(name) {
+		if kubectl.IsVersionedName(name) {
 			name = "kubectl"
 		}
 		return byName[name]
@@ -105,8 +105,8 @@ func finder(cluster Cluster) func(name string) *command {
 }
 
 // findCommand returns the command with the given name, or nil.
-func find(name string) *command {
-	if kubectl.IsRelease(name) {
+func findCommand(name string) *command {
+	if kubectl.IsVersionedName(name) {
 		name = "kubectl"
 	}
 	for _, c := range commands() {
@@ -118,7 +118,7 @@ func find(name string) *command {
 }
 
 // CommandNames returns the names of all commands, sorted.
-func Names() []string {
+func CommandNames() []string {
 	var names []string
 	for _, c := range commands() {
 		names = append(names, c.Name)
@@ -131,13 +131,13 @@ func Names() []string {
 func CommandList() string {
 	var b strings.Builder
 	for _, c := range commands() {
-		b.WriteString(entry(c.Usage, c.Help))
+		b.WriteString(helpEntry(c.Usage, c.Help))
 	}
 	return b.String()
 }
 
 // helpEntry formats one command for a help listing: its usage line, with the help text below.
-func entry(usage, help string) string { return fmt.Sprintf("  %s\n      %s\n", usage, help) }
+func helpEntry(usage, help string) string { return fmt.Sprintf("  %s\n      %s\n", usage, help) }
 
 func helpCommand() *command {
 	return &command{Name: "help", Usage: "help [COMMAND]", Help: "explain a command, or list all", Run: func(c *call) int {
@@ -145,19 +145,19 @@ func helpCommand() *command {
 			c.Printf("%s", CommandList())
 			return 0
 		}
-		found := find(c.Args[1])
+		found := findCommand(c.Args[1])
 		if found == nil {
 			return c.Failf(1, "help: no command %q; help all lists them", c.Args[1])
 		}
-		c.Printf("%s", explanation(found))
+		c.Printf("%s", usageText(found))
 		return 0
 	}}
 }
 
-func explanation(c *command) string { return fmt.Sprintf("Usage: %s\n  %s\n", c.Usage, c.Help) }
+func usageText(c *command) string { return fmt.Sprintf("Usage: %s\n  %s\n", c.Usage, c.Help) }
 
 // withHelpFlag adds support for --help to each of the programs and returns them.
-func explained(programs ...*command) []*command {
+func withHelpFlag(programs ...*command) []*command {
 	for _, p := range programs {
 		run := p.Run
 		if run == nil {
@@ -167,7 +167,7 @@ func explained(programs ...*command) []*command {
 			if len(c.Args) != 2 || c.Args[1] != "--help" {
 				return run(c)
 			}
-			c.Printf("%s", explanation(p))
+			c.Printf("%s", usageText(p))
 			return 0
 		}
 	}

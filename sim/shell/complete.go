@@ -17,7 +17,7 @@ import (
 // Complete returns the tab completions for the last word of line, and the byte offset at which that word starts.
 func (s *Session) Complete(line string) (at int, words []string) {
 	at = strings.LastIndexAny(line, " \t|;&") + 1
-	begun := line[at:]
+	prefix := line[at:]
 	command := line[strings.LastIndexAny(line, "|;&")+1:]
 	fields := strings.Fields(command)
 	if strings.HasSuffix(command, " ") || len(fields) == 0 {
@@ -27,22 +27,22 @@ func (s *Session) Complete(line string) (at int, words []string) {
 		fields = fields[1:]
 	}
 	s = s.innermost()
-	for _, word := range s.candidates(fields[:len(fields)-1], begun) {
-		if strings.HasPrefix(word, begun) && !slices.Contains(words, word) {
+	for _, word := range s.completionCandidates(fields[:len(fields)-1], prefix) {
+		if strings.HasPrefix(word, prefix) && !slices.Contains(words, word) {
 			words = append(words, word)
 		}
 	}
 	if len(words) == 0 && len(fields) > 1 {
-		words = s.files(begun)
+		words = s.completePath(prefix)
 	}
 	return at, words
 }
 
 // completionCandidates returns the words that may follow the words in before. prefix is the partial word being
 // completed.
-func (s *Session) candidates(before []string, begun string) []string {
+func (s *Session) completionCandidates(before []string, prefix string) []string {
 	if len(before) == 0 {
-		return Names()
+		return CommandNames()
 	}
 	var machines []string
 	for _, m := range admin.Of(s.Environment).Spec().Machines() {
@@ -51,13 +51,13 @@ func (s *Session) candidates(before []string, begun string) []string {
 	switch before[0] {
 	case "ssh":
 		if at := slices.IndexFunc(before, func(w string) bool { return slices.Contains(machines, w) }); at > 0 {
-			return NewSession(admin.Of(s.Environment), before[at]).candidates(before[at+1:], begun)
+			return NewSession(admin.Of(s.Environment), before[at]).completionCandidates(before[at+1:], prefix)
 		}
 		return machines
 	case "fault":
-		return s.afterFault(before[1:], begun, machines)
+		return s.completeFault(before[1:], prefix, machines)
 	case "etcdctl":
-		return etcdctl.Complete(before[1:], begun)
+		return etcdctl.Complete(before[1:], prefix)
 	case "systemctl", "service", "journalctl":
 		if len(before) == 1 && before[0] == "systemctl" {
 			return []string{"cat", "daemon-reload", "disable", "enable", "is-active", "list-units", "restart", "show", "start",
@@ -67,27 +67,27 @@ func (s *Session) candidates(before []string, begun string) []string {
 			return init.Services()
 		}
 	case "kubectl", "k":
-		return kubectl.Complete(admin.Of(s.Environment), before[1:], begun)
+		return kubectl.Complete(admin.Of(s.Environment), before[1:], prefix)
 	}
 	return nil
 }
 
-var flag = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
+var flagPattern = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
 
 // completeFault returns completion candidates for the fault command: its verbs, then the targets and flags of the given
 // verb.
-func (s *Session) afterFault(before []string, begun string, machines []string) []string {
+func (s *Session) completeFault(before []string, prefix string, machines []string) []string {
 	if len(before) == 0 {
-		return slices.DeleteFunc(verbNames(), func(verb string) bool { return !allows(admin.Of(s.Environment), verb) })
+		return slices.DeleteFunc(verbNames(), func(verb string) bool { return !isVerbAllowed(admin.Of(s.Environment), verb) })
 	}
 	kind := findFaultKind(before[0])
 	switch {
 	case kind == nil:
 		return nil
-	case strings.HasPrefix(begun, "-"):
-		return flag.FindAllString(strings.TrimPrefix(kind.usage, "fault "+before[0]), -1)
-	case strings.HasPrefix(begun, "pod/"):
-		return kubectl.Complete(admin.Of(s.Environment), append([]string{"get"}, before[1:]...), begun)
+	case strings.HasPrefix(prefix, "-"):
+		return flagPattern.FindAllString(strings.TrimPrefix(kind.usage, "fault "+before[0]), -1)
+	case strings.HasPrefix(prefix, "pod/"):
+		return kubectl.Complete(admin.Of(s.Environment), append([]string{"get"}, before[1:]...), prefix)
 	}
 	var words []string
 	if kind.targetsProcesses() {
@@ -100,15 +100,15 @@ func (s *Session) afterFault(before []string, begun string, machines []string) [
 			return append(words, "pod/")
 		}
 	}
-	done := begun[:strings.LastIndexByte(begun, ',')+1] // the targets already typed in a comma-separated list
-	for _, target := range append(machines, s.groups()...) {
+	done := prefix[:strings.LastIndexByte(prefix, ',')+1] // the targets already typed in a comma-separated list
+	for _, target := range append(machines, s.groupTargets()...) {
 		words = append(words, done+target)
 	}
 	return words
 }
 
 // groupTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
-func (s *Session) groups() []string {
+func (s *Session) groupTargets() []string {
 	spec, words := admin.Of(s.Environment).Spec(), []string(nil)
 	for _, m := range spec.Machines() {
 		if zone := "zone/" + m.Zone; m.Zone != "" && !slices.Contains(words, zone) {
@@ -120,15 +120,15 @@ func (s *Session) groups() []string {
 }
 
 // completePath returns the completions of a file path on the session's machine.
-func (s *Session) files(begun string) []string {
-	dir := begun[:strings.LastIndex(begun, "/")+1]
+func (s *Session) completePath(prefix string) []string {
+	dir := prefix[:strings.LastIndex(prefix, "/")+1]
 	var words []string
 	for _, name := range s.Machine.Disk().Entries(s.Path(dir)) {
 		full := dir + name
 		if s.IsDir(s.Path(full)) {
 			full += "/"
 		}
-		if strings.HasPrefix(full, begun) && (strings.HasPrefix(begun[len(dir):], ".") || name[0] != '.') {
+		if strings.HasPrefix(full, prefix) && (strings.HasPrefix(prefix[len(dir):], ".") || name[0] != '.') {
 			words = append(words, full)
 		}
 	}
@@ -140,15 +140,15 @@ func (s *Session) Closed() bool { return s.closed }
 
 // SplitCommands splits a script into the commands that a user would enter one by one at a prompt. rest is an incomplete
 // command at the end of the text, if any.
-func Commands(text string) (commands []string, rest string) {
-	text = withoutPrompts(text)
+func SplitCommands(text string) (commands []string, rest string) {
+	text = blankPrompts(text)
 	begin := 0
 	tries := 0
 	closing := ""
 	for at := 0; at < len(text); {
 		line, _, _ := strings.Cut(text[at:], "\n")
 		at = min(at+len(line)+1, len(text))
-		if at < len(text) && (tries > maxTries || !strings.Contains(line, closing)) {
+		if at < len(text) && (tries > maxParseAttempts || !strings.Contains(line, closing)) {
 			continue
 		}
 		command := text[begin:at]
@@ -158,7 +158,7 @@ func Commands(text string) (commands []string, rest string) {
 		}
 		file, err := bash.Parse(quoteConditions(command), nil)
 		if strings.HasSuffix(strings.TrimRight(command, "\n"), `\`) || bash.Incomplete(err) {
-			tries, closing = tries+1, closingOf(err)
+			tries, closing = tries+1, expectedClosingToken(err)
 			continue
 		}
 		if err != nil || len(file.Stmts) > 0 { // skip lines that contain only a comment
@@ -173,16 +173,16 @@ func Commands(text string) (commands []string, rest string) {
 
 // maxParseAttempts limits how often SplitCommands tries to find the end of one command. A heuristic: each attempt
 // parses the command from its start. After the limit, all remaining text is treated as one command.
-const maxTries = 300
+const maxParseAttempts = 300
 
-var closings = regexp.MustCompile("(?:closing quote|here-document|must end with|with) [`\"](.+)[`\"]$")
+var closingTokenPattern = regexp.MustCompile("(?:closing quote|here-document|must end with|with) [`\"](.+)[`\"]$")
 
 // expectedClosingToken returns the token that a parse error says is needed to complete the command, or "" if it is
 // unknown.
-func closingOf(err error) string {
-	var wrong syntax.ParseError
-	if errors.As(err, &wrong) {
-		if found := closings.FindStringSubmatch(wrong.Text); found != nil {
+func expectedClosingToken(err error) string {
+	var parseErr syntax.ParseError
+	if errors.As(err, &parseErr) {
+		if found := closingTokenPattern.FindStringSubmatch(parseErr.Text); found != nil {
 			return found[1]
 		}
 	}

@@ -10,9 +10,9 @@ import (
 
 // Tools returns the administrator's programs that are also available inside containers.
 func Tools(cluster Cluster) containerd.Tools {
-	known := finder(cluster)
-	return containerd.Tools{Host: admin.HostOf(cluster), OfMachine: known, Find: func(name string) *program.Program {
-		if slices.Contains(containerd.Network(), name) {
+	known := commandFinder(cluster)
+	return containerd.Tools{Host: admin.HostOf(cluster), FindOnHost: known, Find: func(name string) *program.Program {
+		if slices.Contains(containerd.NetworkTools(), name) {
 			return known(name)
 		}
 		return nil

@@ -22,15 +22,15 @@ func FaultList() string { return faultList(nil) }
 func faultList(cluster Cluster) string {
 	var b strings.Builder
 	for _, v := range faultKinds {
-		if allows(cluster, v.name) {
-			b.WriteString(entry(v.usage, v.help))
+		if isVerbAllowed(cluster, v.name) {
+			b.WriteString(helpEntry(v.usage, v.help))
 		}
 	}
 	return b.String()
 }
 
 // isVerbAllowed reports whether the cluster's shells may use the given fault verb.
-func allows(cluster Cluster, verb string) bool {
+func isVerbAllowed(cluster Cluster, verb string) bool {
 	supervisor, ok := cluster.(admin.Supervisor)
 	return !ok || supervisor.Allows(verb)
 }
@@ -73,7 +73,7 @@ func parseFault(args []string) (*parsedFault, *program.Issue) {
 	kind := findFaultKind(args[1])
 	if kind == nil {
 		return nil, &program.Issue{Arg: 1, Message: fmt.Sprintf("fault: no verb %q%s; allowed: %s", args[1],
-			program.Nearest(args[1], verbNames()), strings.Join(verbNames(), ", "))}
+			program.DidYouMean(args[1], verbNames()), strings.Join(verbNames(), ", "))}
 	}
 	p := &parsedFault{kind: kind}
 	if err := p.parse(args[2:]); err != nil {
@@ -213,7 +213,7 @@ func (p *parsedFault) allTargets() []string {
 	return p.targets
 }
 
-func checkFault(args []string, s *spec.Cluster) []program.Issue {
+func checkFault(args []string, s *spec.ClusterSpec) []program.Issue {
 	if len(args) == 2 && args[1] == "--help" {
 		return nil
 	}
@@ -232,7 +232,7 @@ func checkFault(args []string, s *spec.Cluster) []program.Issue {
 }
 
 // checkTarget returns an error message if t is not a valid target for the verb, or "" if it is.
-func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
+func checkTarget(v *faultKind, t string, s *spec.ClusterSpec) string {
 	component, machine, ok := strings.Cut(t, "@")
 	switch {
 	case !v.targetsProcesses():
@@ -242,7 +242,7 @@ func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
 		machine = t
 	case ok:
 		if !slices.Contains(faultComponents[:], component) {
-			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.Nearest(component, faultComponents[:]),
+			return fmt.Sprintf("no component %q%s; allowed: %s", component, program.DidYouMean(component, faultComponents[:]),
 				strings.Join(faultComponents[:], ", "))
 		}
 	case v.targets == eachProcessOrPod:
@@ -261,13 +261,13 @@ func checkTarget(v *faultKind, t string, s *spec.Cluster) string {
 			}
 		}
 		return fmt.Sprintf("%s is the administrator's workstation, which does not fail; allowed: %s", spec.Admin,
-			orNone(others))
+			joinOrNone(others))
 	}
-	return unknownTarget(machine, s)
+	return checkMachineTarget(machine, s)
 }
 
 // checkMachineTarget returns an error message if t names no machine or group in the cluster, or "" if it does.
-func unknownTarget(t string, s *spec.Cluster) string {
+func checkMachineTarget(t string, s *spec.ClusterSpec) string {
 	kind, name, grouped := strings.Cut(t, "/")
 	var machines, zones []string
 	for _, m := range s.Machines() {
@@ -280,7 +280,7 @@ func unknownTarget(t string, s *spec.Cluster) string {
 		if slices.Contains(known, name) {
 			return ""
 		}
-		return fmt.Sprintf("no %s %q%s; there are: %s", what, name, program.Nearest(name, known), orNone(known))
+		return fmt.Sprintf("no %s %q%s; there are: %s", what, name, program.DidYouMean(name, known), joinOrNone(known))
 	}
 	switch {
 	case !grouped:
@@ -291,7 +291,7 @@ func unknownTarget(t string, s *spec.Cluster) string {
 	case kind == "role":
 		var roles []string
 		for _, r := range spec.Roles() {
-			if len(withRole(s, r)) > 0 {
+			if len(machinesWithRole(s, r)) > 0 {
 				roles = append(roles, string(r))
 			}
 		}
@@ -307,7 +307,7 @@ func unknownTarget(t string, s *spec.Cluster) string {
 	)
 }
 
-func orNone(words []string) string {
+func joinOrNone(words []string) string {
 	if len(words) == 0 {
 		return "none"
 	}
@@ -317,7 +317,7 @@ func orNone(words []string) string {
 	return strings.Join(words, ", ")
 }
 
-func withRole(s *spec.Cluster, r spec.Role) []string {
+func machinesWithRole(s *spec.ClusterSpec, r spec.Role) []string {
 	var names []string
 	for _, m := range s.Machines() {
 		if m.Has(r) {

@@ -23,8 +23,8 @@ func runFault(c *call) int {
 		return c.Failf(program.ExitUsage, "%s", issue.Message)
 	}
 	cluster := admin.Of(c.Env)
-	if !allows(cluster, p.kind.name) {
-		works := slices.DeleteFunc(verbNames(), func(verb string) bool { return !allows(cluster, verb) })
+	if !isVerbAllowed(cluster, p.kind.name) {
+		works := slices.DeleteFunc(verbNames(), func(verb string) bool { return !isVerbAllowed(cluster, verb) })
 		return c.Failf(program.ExitUsage, "fault %s: does not work here; what works: %s", p.kind.name,
 			strings.Join(works, ", "))
 	}
@@ -63,7 +63,7 @@ func (p *parsedFault) inject(cluster Cluster) []error {
 			return []error{err}
 		}
 		if p.kind.targets == oneLink && len(machines) != 2 {
-			return []error{fmt.Errorf("%s are %d machines, want 2", program.Words(p.targets), len(machines))}
+			return []error{fmt.Errorf("%s are %d machines, want 2", program.JoinArgs(p.targets), len(machines))}
 		}
 		target.machines = machines
 	default:
@@ -119,7 +119,7 @@ func (p *parsedFault) resolveAll(cluster Cluster, targets []string) ([]string, e
 }
 
 // selectMachines returns the machines that a target selects at this moment.
-func named(cluster Cluster, t string) ([]string, error) {
+func selectMachines(cluster Cluster, t string) ([]string, error) {
 	kind, name, grouped := strings.Cut(t, "/")
 	var machines []string
 	switch {
@@ -132,7 +132,7 @@ func named(cluster Cluster, t string) ([]string, error) {
 			}
 		}
 	case kind == "role":
-		machines = withRole(cluster.Spec(), spec.Role(name))
+		machines = machinesWithRole(cluster.Spec(), spec.Role(name))
 	case kind == "etcd":
 		e := cluster.World().Etcd()
 		for _, m := range e.Members {

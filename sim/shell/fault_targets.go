@@ -17,14 +17,14 @@ func isMovingTarget(target string) bool {
 // machines that are still affected by a fault injected under that target name.
 func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
 	if !isMovingTarget(target) {
-		return named(cluster, target)
+		return selectMachines(cluster, target)
 	}
 	victims := cluster.Faults().Victims()
 	switch p.kind.tracking {
 	case untracked:
-		return named(cluster, target)
+		return selectMachines(cluster, target)
 	case reuseCrashed, reuseImpaired:
-		crashed, impaired := victimsOf(victims[target])
+		crashed, impaired := splitVictims(victims[target])
 		preferred, others := crashed, impaired
 		if p.kind.tracking == reuseImpaired {
 			preferred, others = impaired, crashed
@@ -35,9 +35,9 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 		if len(others) > 0 {
 			return others, nil
 		}
-		return named(cluster, target)
+		return selectMachines(cluster, target)
 	default:
-		machines, err := named(cluster, target)
+		machines, err := selectMachines(cluster, target)
 		for _, machine := range machines {
 			victim := truth.Victim{Machine: machine, Crashed: p.kind.tracking == recordCrashed}
 			if !slices.Contains(victims[target], victim) {
@@ -49,7 +49,7 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 }
 
 // splitVictims separates the crashed machines from those with a fault that heal removes.
-func victimsOf(victims []truth.Victim) (crashed, impaired []string) {
+func splitVictims(victims []truth.Victim) (crashed, impaired []string) {
 	for _, victim := range victims {
 		if victim.Crashed {
 			crashed = append(crashed, victim.Machine)

@@ -8,25 +8,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const ticks = "tick() { n=0; while true; do n=$((n+1)); echo tick $n; sleep 1; done; }; "
+const tickFunction = "tick() { n=0; while true; do n=$((n+1)); echo tick $n; sleep 1; done; }; "
 
-func TestSidesOfAPipeRunSideBySide(t *testing.T) {
+func TestPipelineStagesRunConcurrently(t *testing.T) {
 	for _, test := range []struct {
 		script, stdout string
 		exit           int
 	}{
 		{script: "(sleep 2; echo late) | (read x; date +%S; echo $x)", stdout: "02\nlate\n"},
-		{script: ticks + "tick | head -2; date +%S", stdout: "tick 1\ntick 2\n02\n"},
-		{script: ticks + "tick | grep -m1 3; echo ${PIPESTATUS[@]}", stdout: "tick 3\n141 0\n"},
-		{script: ticks + "tick | while read -r _ n; do echo $n; [ $n = 2 ] && break; done; date +%S", stdout: "1\n2\n02\n"},
-		{script: ticks + "set -o pipefail; tick | sed -n 1q", stdout: "", exit: 141},
+		{script: tickFunction + "tick | head -2; date +%S", stdout: "tick 1\ntick 2\n02\n"},
+		{script: tickFunction + "tick | grep -m1 3; echo ${PIPESTATUS[@]}", stdout: "tick 3\n141 0\n"},
+		{script: tickFunction + "tick | while read -r _ n; do echo $n; [ $n = 2 ] && break; done; date +%S", stdout: "1\n2\n02\n"},
+		{script: tickFunction + "set -o pipefail; tick | sed -n 1q", stdout: "", exit: 141},
 		{script: "sleep 5 | echo first; date +%S", stdout: "first\n05\n"},
 		{script: "echo a > f; tail -f f | head -2 & sleep 1; echo b >> f; wait; date +%S", stdout: "a\nb\n01\n"},
 		{script: "timeout 3 watch -t -n 1 date +%S | grep .", stdout: "00\n01\n02\n"},
 		{script: "(sleep 9 & echo now) | cat; date +%S", stdout: "now\n09\n"}, // the pipe closes when its last writer exits
 	} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), test.script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, ""}, got, test.script)
 	}
 }
@@ -51,14 +51,14 @@ func TestJobsRunInTheBackground(t *testing.T) {
 		{script: "nohup echo x; cat nohup.out; nohup echo y > z; cat z", stdout: "x\ny\n",
 			stderr: "nohup: ignoring input and appending output to 'nohup.out'\n"},
 	} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), test.script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, test.stderr}, got, test.script)
 	}
 }
 
 // startScript starts a script and advances virtual time by length. The returned function fetches the script's result.
-func (l *lab) started(t *testing.T, s *Session, text string, length time.Duration) func() Result {
+func (l *fakeCluster) startScript(t *testing.T, s *Session, text string, length time.Duration) func() Result {
 	t.Helper()
 	done := s.Run(text)
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(length)))
@@ -70,51 +70,51 @@ func (l *lab) started(t *testing.T, s *Session, text string, length time.Duratio
 }
 
 func TestJobsOutliveTheirScriptAndEndWithTheirMachine(t *testing.T) {
-	l := newLab()
+	l := newFakeCluster()
 	session, late := NewSession(l, "cp-1"), ""
-	session.Late = func(text string, isError bool) { late += text }
-	ended := l.started(t, session, ticks+"tick & tick > log & echo said", 2500*time.Millisecond)
+	session.OnJobOutput = func(text string, isError bool) { late += text }
+	ended := l.startScript(t, session, tickFunction+"tick & tick > log & echo said", 2500*time.Millisecond)
 	assert.Equal(t, Result{Stdout: "said\n"}, ended())
 	assert.Equal(t, "tick 1\ntick 2\ntick 3\n", late)
-	assert.Equal(t, "tick 3\n2\n", l.started(t, session, "tail -1 log; jobs -p | wc -l", time.Millisecond)().Stdout)
+	assert.Equal(t, "tick 3\n2\n", l.startScript(t, session, "tail -1 log; jobs -p | wc -l", time.Millisecond)().Stdout)
 	l.dc.Machine("cp-1").PowerOff()
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(time.Minute)))
 	assert.Equal(t, "tick 1\ntick 2\ntick 3\n", late)
 }
 
-func TestInterruptEndsAllSidesOfAPipeAndNoJob(t *testing.T) {
-	l := newLab()
+func TestInterruptStopsPipelineButNotBackgroundJobs(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	l.started(t, session, ticks+"tick > log &", 0)()
-	ended := l.started(t, session, ticks+"tick | tee seen | grep nothing", 5500*time.Millisecond)
+	l.startScript(t, session, tickFunction+"tick > log &", 0)()
+	ended := l.startScript(t, session, tickFunction+"tick | tee seen | grep nothing", 5500*time.Millisecond)
 	session.Interrupt()
 	assert.Equal(t, Result{Exit: 130}, ended())
-	got := l.started(t, session, "sleep 3; tail -1 seen; tail -1 log; kill %1", time.Minute)()
+	got := l.startScript(t, session, "sleep 3; tail -1 seen; tail -1 log; kill %1", time.Minute)()
 	assert.Equal(t, "tick 6\ntick 9\n", got.Stdout)
 }
 
-func TestAPromptTellsOfItsJobs(t *testing.T) {
-	l := newLab()
+func TestInteractiveShellReportsJobStatus(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	session.Prompt = true
-	assert.Regexp(t, `^\[1\] \d+\n$`, l.started(t, session, "sleep 2 &", 0)().Stderr)
-	assert.Equal(t, "[1]+  Done                    sleep 2\n", l.typed(t, session, "sleep 3").Stderr)
-	assert.Empty(t, l.typed(t, session, "jobs").Stdout)
+	session.Interactive = true
+	assert.Regexp(t, `^\[1\] \d+\n$`, l.startScript(t, session, "sleep 2 &", 0)().Stderr)
+	assert.Equal(t, "[1]+  Done                    sleep 2\n", l.runScript(t, session, "sleep 3").Stderr)
+	assert.Empty(t, l.runScript(t, session, "jobs").Stdout)
 }
 
 // wait -n must return jobs that have already finished, and must not block when no job is left. The exit statuses are
 // those of bash 5.2.
-func TestWaitForTheNextJobTakesThoseThatHaveEnded(t *testing.T) {
-	l := newLab()
+func TestWaitNReturnsAlreadyFinishedJobs(t *testing.T) {
+	l := newFakeCluster()
 	script := "true & sleep 1; wait -n; echo $?; (exit 3) & (exit 4) & sleep 1; wait -n; echo $?; wait -n; echo $?; " +
 		"wait -n; echo $?"
-	assert.Equal(t, Result{Stdout: "0\n3\n4\n127\n"}, l.typed(t, NewSession(l, "admin"), script))
+	assert.Equal(t, Result{Stdout: "0\n3\n4\n127\n"}, l.runScript(t, NewSession(l, "admin"), script))
 }
 
 // SECONDS counts from a shell's first command, not from when the session was created.
 func TestSecondsCountFromTheFirstCommand(t *testing.T) {
-	l := newLab()
+	l := newFakeCluster()
 	s := NewSession(l, "admin")
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(10*time.Second)))
-	assert.Equal(t, "2\n", l.typed(t, s, "sleep 2; echo $SECONDS").Stdout)
+	assert.Equal(t, "2\n", l.runScript(t, s, "sleep 2; echo $SECONDS").Stdout)
 }

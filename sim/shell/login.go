@@ -20,9 +20,9 @@ import (
 // Delays of ssh. These are estimates, not measurements: sshHandshake is the key exchange on a small machine. ARP gives
 // up on a powered-off machine after three attempts one second apart. tcp_syn_retries is 6, which amounts to 127s.
 const (
-	sshHandshake  = 200 * time.Millisecond
-	arpGivesUp    = 3 * time.Second
-	synRetriesEnd = 127 * time.Second
+	sshHandshake    = 200 * time.Millisecond
+	arpTimeout      = 3 * time.Second
+	synRetryTimeout = 127 * time.Second
 )
 
 func sshCommand() *command {
@@ -36,7 +36,7 @@ func sshCommand() *command {
 
 // skipSSHOptions returns the arguments from the host name on. If it finds an option that is not modeled, it returns nil
 // and that option.
-func withoutOptions(args []string) (rest []string, wrong string) {
+func skipSSHOptions(args []string) (rest []string, unsupported string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		switch {
 		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, args[0]):
@@ -50,10 +50,10 @@ func withoutOptions(args []string) (rest []string, wrong string) {
 	return args, ""
 }
 
-func hostOf(target string) string { return target[strings.LastIndex(target, "@")+1:] }
+func stripUser(target string) string { return target[strings.LastIndex(target, "@")+1:] }
 
-func checkSSH(args []string, s *spec.Cluster) []program.Issue {
-	rest, _ := withoutOptions(args[1:])
+func checkSSH(args []string, s *spec.ClusterSpec) []program.Issue {
+	rest, _ := skipSSHOptions(args[1:])
 	if len(rest) == 0 {
 		return nil
 	}
@@ -61,37 +61,37 @@ func checkSSH(args []string, s *spec.Cluster) []program.Issue {
 	for _, m := range s.Machines() {
 		names = append(names, m.Name)
 	}
-	if s.Shared() {
+	if s.HasVirtualIP() {
 		names = append(names, spec.SharedName)
 	}
-	if name := hostOf(rest[0]); !slices.Contains(names, name) {
+	if name := stripUser(rest[0]); !slices.Contains(names, name) {
 		return []program.Issue{{Arg: len(args) - len(rest), Message: fmt.Sprintf("no machine %q%s", name,
-			program.Nearest(name, names))}}
+			program.DidYouMean(name, names))}}
 	}
 	return nil
 }
 
 func runSSH(c *call) int {
-	args, wrong := withoutOptions(c.Args[1:])
-	if wrong != "" {
-		return c.Failf(sshFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", wrong)
+	args, unsupported := skipSSHOptions(c.Args[1:])
+	if unsupported != "" {
+		return c.Failf(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
 	}
 	if len(args) == 0 {
-		return c.Failf(sshFailed, "usage: ssh MACHINE [COMMAND]")
+		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")
 	}
-	options, name := c.Args[:len(c.Args)-len(args)], hostOf(args[0])
-	if status := connect(c, name); status != 0 {
+	options, name := c.Args[:len(c.Args)-len(args)], stripUser(args[0])
+	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
 	name = admin.Of(c.Env).Machine(name).Name // resolve a shared address to the machine that serves it
 	if slices.Contains(options, "-n") {
-		c.Stdin = program.Text("")
+		c.Stdin = program.TextPipe("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
-	there, farewell := admin.NewEnvironment(admin.Of(c.Env), name), "Connection to "+name+" closed.\n"
+	remoteEnv, farewell := admin.NewEnvironment(admin.Of(c.Env), name), "Connection to "+name+" closed.\n"
 	switch {
-	case command == "" && c.Stdin.Terminal():
-		c.Login = &program.Login{Env: there, Farewell: "logout\n" + farewell}
+	case command == "" && c.Stdin.IsTerminal():
+		c.Login = &program.Login{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
 		return 0
 	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
@@ -99,7 +99,7 @@ func runSSH(c *call) int {
 			c.Failf(0, "Pseudo-terminal will not be allocated because stdin is not a terminal.")
 		}
 	}
-	file, err := parse(command, nil)
+	file, err := parseScript(command, nil)
 	if err != nil {
 		return c.Failf(program.ExitUsage, "bash: %v", err)
 	}
@@ -111,35 +111,35 @@ func runSSH(c *call) int {
 			released.Broadcast()
 		}
 	})
-	session := sessionIn(there)
-	status := session.visit(c.Proc, streams, file.Stmts)
+	session := newSessionInEnv(remoteEnv)
+	status := session.runRemote(c.Proc, streams, file.Stmts)
 	if shell := session.inner; shell != nil { // the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
-		c.Login = &program.Login{Env: shell.Environment, Farewell: shell.login.Farewell + farewell}
+		c.Login = &program.Login{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
 	}
-	for held > 0 && there.Machine.Up() {
+	for held > 0 && remoteEnv.Machine.Up() {
 		released.Wait(c.Proc, time.Second) // poll, because jobs on a machine that loses power never release the streams
 	}
-	c.Stdin.Skip() // ssh consumes stdin even if the remote command does not, so a read loop needs ssh -n
+	c.Stdin.Discard() // ssh consumes stdin even if the remote command does not, so a read loop needs ssh -n
 	return status
 }
 
 // connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
 // error and returns ssh's exit status.
-func connect(c *call, name string) int {
+func connectSSH(c *call, name string) int {
 	to := admin.Of(c.Env).Machine(name)
 	if to == nil {
-		return c.Failf(sshFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
+		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
 	}
 	dc := to.Datacenter()
 	switch {
 	case !to.Up():
-		c.Proc.Sleep(arpGivesUp)
-		return c.Failf(sshFailed, "ssh: connect to host %s port 22: No route to host", name)
+		c.Proc.Sleep(arpTimeout)
+		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
 	case to.Frozen() || !dc.Reaches(c.Env.Machine, to) || !dc.Reaches(to, c.Env.Machine):
-		c.Proc.Sleep(synRetriesEnd)
-		return c.Failf(sshFailed, "ssh: connect to host %s port 22: Connection timed out", name)
+		c.Proc.Sleep(synRetryTimeout)
+		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection timed out", name)
 	case !to.Booted() || to.Stopping(): // sshd does not listen during boot or shutdown
-		return c.Failf(sshFailed, "ssh: connect to host %s port 22: Connection refused", name)
+		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection refused", name)
 	}
 	c.Proc.Sleep(sshHandshake)
 	return 0
@@ -147,11 +147,11 @@ func connect(c *call, name string) int {
 
 // runRemote runs statements on the session's machine while process p waits on the calling machine. It returns their
 // exit status.
-func (s *Session) visit(p *sim.Proc, streams program.Streams, list []*syntax.Stmt) int {
+func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax.Stmt) int {
 	if !s.Machine.Booted() {
-		return s.lost(streams)
+		return s.reportConnectionLost(streams)
 	}
-	if s.login != nil && s.login.Lasts != nil && !s.login.Lasts() {
+	if s.login != nil && s.login.IsAlive != nil && !s.login.IsAlive() {
 		s.closed = true
 		fmt.Fprintln(streams.Stderr, "command terminated with exit code 137")
 		return program.ExitKilled
@@ -162,7 +162,7 @@ func (s *Session) visit(p *sim.Proc, streams program.Streams, list []*syntax.Stm
 	removeHere := p.Scope().OnKill(func() { scope.Kill("hangup") })
 	scope.Go("script", func(there *sim.Proc) {
 		there.Because(cause)
-		s.script(there, list, streams)
+		s.runStatements(there, list, streams)
 		removeThere()
 		done.Resolve(true, nil)
 		scope.Kill("the script ended")
@@ -170,13 +170,13 @@ func (s *Session) visit(p *sim.Proc, streams program.Streams, list []*syntax.Stm
 	ended, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
 	removeHere()
 	if !ended {
-		return s.lost(streams)
+		return s.reportConnectionLost(streams)
 	}
 	return s.Status
 }
 
-func (s *Session) lost(streams program.Streams) int {
+func (s *Session) reportConnectionLost(streams program.Streams) int {
 	c := call{Streams: streams, Env: s.Environment}
 	s.closed = true
-	return c.Failf(sshFailed, "Connection to %s closed by remote host.", s.Machine.Name)
+	return c.Failf(exitSSHFailed, "Connection to %s closed by remote host.", s.Machine.Name)
 }

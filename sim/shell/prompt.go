@@ -11,14 +11,14 @@ import (
 
 // parseScript parses a script that may contain pasted shell prompts. vars are the variables of the shell that will run
 // it.
-func parse(text string, vars map[string]expand.Variable) (*syntax.File, error) {
-	return bash.Parse(quoteConditions(withoutPrompts(text)), vars)
+func parseScript(text string, vars map[string]expand.Variable) (*syntax.File, error) {
+	return bash.Parse(quoteConditions(blankPrompts(text)), vars)
 }
 
 // blankPrompts replaces the prompts in a pasted script with spaces, which preserves byte offsets. A leading `$ ` is
 // always a prompt. A leading `# ` starts a comment, and is treated as a root prompt only if the text contains no other
 // command.
-func withoutPrompts(text string) string {
+func blankPrompts(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	rootPrompts := len(text) > 0
 	for i, line := range lines {
@@ -31,7 +31,7 @@ func withoutPrompts(text string) string {
 		}
 	}
 	for i, line := range lines {
-		if rootPrompts && strings.HasPrefix(line, "# ") && begins(line[2:]) {
+		if rootPrompts && strings.HasPrefix(line, "# ") && startsWithCommand(line[2:]) {
 			lines[i] = " " + line[1:]
 		}
 	}
@@ -57,12 +57,12 @@ func quoteConditions(text string) string {
 }
 
 // startsWithCommand reports whether line starts with a known command, ignoring leading variable assignments.
-func begins(line string) bool {
+func startsWithCommand(line string) bool {
 	for _, word := range strings.Fields(line) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && syntax.ValidName(name) {
 			continue
 		}
-		return word == "export" || find(word) != nil
+		return word == "export" || findCommand(word) != nil
 	}
 	return false
 }

@@ -29,12 +29,12 @@ func runSCP(c *call) int {
 	if err := f.Parse(c.Args[1:]); err != nil || f.NArg() < 2 {
 		return c.Failf(1, "usage: scp [-r] FILE... MACHINE:[PATH]")
 	}
-	to, target, status := place(c, f.Arg(f.NArg()-1))
+	to, target, status := resolveSCPPath(c, f.Arg(f.NArg()-1))
 	if status != 0 {
 		return status
 	}
 	for _, arg := range f.Args()[:f.NArg()-1] {
-		from, file, failed := place(c, arg)
+		from, file, failed := resolveSCPPath(c, arg)
 		if failed != 0 {
 			return failed
 		}
@@ -79,7 +79,7 @@ func copyTo(c *call, from *program.Environment, file string, to *program.Environ
 
 // resolveSCPPath parses [[USER@]MACHINE:]PATH and connects to the machine. It returns the machine's environment, the
 // absolute path, and a nonzero exit status on failure.
-func place(c *call, arg string) (*program.Environment, string, int) {
+func resolveSCPPath(c *call, arg string) (*program.Environment, string, int) {
 	name, file, remote := strings.Cut(arg, ":")
 	if !remote || strings.Contains(name, "/") {
 		return c.Env, c.Env.Path(arg), 0
@@ -87,7 +87,7 @@ func place(c *call, arg string) (*program.Environment, string, int) {
 	if _, host, found := strings.Cut(name, "@"); found {
 		name = host
 	}
-	if status := connect(c, name); status != 0 {
+	if status := connectSSH(c, name); status != 0 {
 		return nil, "", status
 	}
 	there := admin.NewEnvironment(admin.Of(c.Env), name)

@@ -18,20 +18,20 @@ import (
 type Session struct {
 	*bash.Shell
 	// Live, if not nil, receives all output as it is written.
-	Live *Live
+	Live *LiveIO
 	// OnJobOutput, if not nil, receives the output that background jobs write after their script has ended.
-	Late func(text string, isError bool)
+	OnJobOutput func(text string, isError bool)
 
 	inner   *Session       // the nested session opened by an interactive ssh or shell, if any
 	login   *program.Login // the login that opened this nested session; nil for a top-level session
 	closed  bool           // exit was typed, or the connection was lost
-	running *script
+	running *scriptRun
 }
 
 // LiveIO connects a running command to a user's terminal: it streams the output and supplies typed input.
-type Live struct {
+type LiveIO struct {
 	Stdout, Stderr io.Writer
-	Typist         func() (line string, more bool) // supplies typed input, see program.Keyboard; nil if there is none
+	ReadLine       func() (line string, more bool) // supplies typed input, see program.Keyboard; nil if there is none
 }
 
 // Result is the exit status and output of a script.
@@ -42,25 +42,25 @@ type Result struct {
 
 // NewSession opens a shell on the named machine, which must exist.
 func NewSession(cluster admin.Cluster, machine string) *Session {
-	return sessionIn(admin.NewEnvironment(cluster, machine))
+	return newSessionInEnv(admin.NewEnvironment(cluster, machine))
 }
 
 // Fork returns a second session with the same machine and environment, including any nested ssh sessions.
-func (s *Session) Twin() *Session {
-	twin := &Session{Shell: s.Shell.Twin(), Live: s.Live, login: s.login}
+func (s *Session) Fork() *Session {
+	twin := &Session{Shell: s.Shell.Fork(), Live: s.Live, login: s.login}
 	if s.inner != nil {
-		twin.inner = s.inner.Twin()
+		twin.inner = s.inner.Fork()
 	}
 	return twin
 }
 
-func sessionIn(env *program.Environment) *Session {
-	return &Session{Shell: bash.New(env, finder(admin.Of(env)))}
+func newSessionInEnv(env *program.Environment) *Session {
+	return &Session{Shell: bash.New(env, commandFinder(admin.Of(env)))}
 }
 
 // newLoginSession opens the nested session that a program such as ssh or su has requested.
-func sessionOf(login *program.Login) *Session {
-	s := sessionIn(login.Env)
+func newLoginSession(login *program.Login) *Session {
+	s := newSessionInEnv(login.Env)
 	s.login = login
 	if login.Find != nil {
 		s.Shell.Find = login.Find
@@ -70,62 +70,62 @@ func sessionOf(login *program.Login) *Session {
 
 // finishLogin runs after a nested session has ended: it prints the logout message, calls the login's exit hook and runs
 // its follow-up script.
-func (s *Session) leave(p *sim.Proc, from *program.Login, io program.Streams) {
-	if from.Env.Machine.Up() && s.Status != sshFailed {
-		fmt.Fprint(io.Stderr, from.Farewell)
+func (s *Session) finishLogin(p *sim.Proc, from *program.Login, io program.Streams) {
+	if from.Env.Machine.Up() && s.Status != exitSSHFailed {
+		fmt.Fprint(io.Stderr, from.ExitMessage)
 	}
-	if from.Left != nil {
-		from.Left()
+	if from.OnExit != nil {
+		from.OnExit()
 	}
-	if then, err := parse(from.Then, nil); err == nil && from.Then != "" {
+	if then, err := parseScript(from.FollowUpCommand, nil); err == nil && from.FollowUpCommand != "" {
 		s.Shell.Run(p, then.Stmts, io)
 	}
 }
 
 // Exit statuses for errors of ssh itself (see ssh(1)) and for a command interrupted by Ctrl-C (128 + SIGINT).
 const (
-	sshFailed   = 255
-	interrupted = 130
+	exitSSHFailed   = 255
+	exitInterrupted = 130
 )
 
 // scriptRun is the state of one execution of a script.
-type script struct {
-	out, errs output
-	screen    screen
-	failed    []*syntax.Stmt // the top-level commands that exited with a nonzero status
-	done      *sim.Future[Result]
-	scope     *sim.Scope
-	stopped   bool // the script was stopped with Ctrl-C
+type scriptRun struct {
+	stdout, stderr terminalWriter
+	screen         screen
+	failed         []*syntax.Stmt // the top-level commands that exited with a nonzero status
+	done           *sim.Future[Result]
+	scope          *sim.Scope
+	interrupted    bool // the script was stopped with Ctrl-C
 }
 
 // screen holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
 type screen []*bytes.Buffer
 
-func (s *screen) next() { *s = append(*s, &bytes.Buffer{}) }
+func (s *screen) startCommand() { *s = append(*s, &bytes.Buffer{}) }
 
-func (s *screen) show(b []byte) {
+func (s *screen) write(b []byte) {
 	if len(*s) == 0 {
-		s.next()
+		s.startCommand()
 	}
 	(*s)[len(*s)-1].Write(b)
 }
 
 // terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
-type output struct {
-	text  bytes.Buffer
-	both  *screen
-	live  io.Writer    // receives output as it is written; may be nil
-	late  func(string) // receives output written after the script has ended; may be nil
-	ended bool
+type terminalWriter struct {
+	text        bytes.Buffer
+	screen      *screen
+	live        io.Writer    // receives output as it is written; may be nil
+	onJobOutput func(string) // receives output written after the script has ended; may be nil
+	ended       bool
 }
 
 // Write implements io.Writer.
-func (o *output) Write(b []byte) (int, error) {
+func (o *terminalWriter) Write(b []byte) (int, error) {
 	if !o.ended {
 		o.text.Write(b)
-		o.both.show(b)
-	} else if o.late != nil {
-		o.late(string(b))
+		o.screen.write(b)
+	} else if o.onJobOutput != nil {
+		o.onJobOutput(string(b))
 	}
 	if o.live != nil {
 		return o.live.Write(b)
@@ -134,24 +134,24 @@ func (o *output) Write(b []byte) (int, error) {
 }
 
 // Terminal marks the writer as a terminal for programs that check for one.
-func (o *output) Terminal() {}
+func (o *terminalWriter) Terminal() {}
 
-func (s *Session) newScript() *script {
-	run := &script{done: sim.NewFuture[Result]()}
-	run.out.both, run.errs.both = &run.screen, &run.screen
+func (s *Session) newScript() *scriptRun {
+	run := &scriptRun{done: sim.NewFuture[Result]()}
+	run.stdout.screen, run.stderr.screen = &run.screen, &run.screen
 	if s.Live != nil {
-		run.out.live, run.errs.live = s.Live.Stdout, s.Live.Stderr
+		run.stdout.live, run.stderr.live = s.Live.Stdout, s.Live.Stderr
 	}
-	if late := s.Late; late != nil {
-		run.out.late = func(text string) { late(text, false) }
-		run.errs.late = func(text string) { late(text, true) }
+	if late := s.OnJobOutput; late != nil {
+		run.stdout.onJobOutput = func(text string) { late(text, false) }
+		run.stderr.onJobOutput = func(text string) { late(text, true) }
 	}
 	return run
 }
 
-func (s *script) end(status int) {
-	s.out.ended, s.errs.ended = true, true
-	s.done.Resolve(Result{status, s.out.text.String(), s.errs.text.String()}, nil)
+func (s *scriptRun) end(status int) {
+	s.stdout.ended, s.stderr.ended = true, true
+	s.done.Resolve(Result{status, s.stdout.text.String(), s.stderr.text.String()}, nil)
 }
 
 // Run starts a script of one or more lines and returns a future that resolves when the script ends. If the session's
@@ -159,29 +159,29 @@ func (s *script) end(status int) {
 func (s *Session) Run(text string) *sim.Future[Result] {
 	run := s.newScript()
 	s.running = run
-	streams := program.Streams{Stdout: &run.out, Stderr: &run.errs}
-	if s.Live != nil && s.Live.Typist != nil {
-		streams.Stdin = program.Keyboard(s.Live.Typist)
+	streams := program.Streams{Stdout: &run.stdout, Stderr: &run.stderr}
+	if s.Live != nil && s.Live.ReadLine != nil {
+		streams.Stdin = program.Keyboard(s.Live.ReadLine)
 	}
 	say := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
-	if s.Prompt {
+	if s.Interactive {
 		at := s.innermost()
-		at.Typed = append(at.Typed, text)
+		at.History = append(at.History, text)
 	}
-	file, err := parse(text, s.innermost().Vars)
+	file, err := parseScript(text, s.innermost().Vars)
 	switch {
 	case err != nil:
 		say("bash: " + err.Error() + "\n")
 		run.end(program.ExitUsage)
 		return run.done
-	case !s.Machine.Booted() && !onlyFaults(file):
+	case !s.Machine.Booted() && !hasOnlyFaults(file):
 		s.inner = nil
 		why := "Connection refused"
 		if !s.Machine.Up() {
 			why = "No route to host"
 		}
 		say("ssh: connect to host " + s.Machine.Name + " port 22: " + why + "\n")
-		run.end(sshFailed)
+		run.end(exitSSHFailed)
 		return run.done
 	}
 	run.scope = s.Machine.Scope().Child("shell").Label(s.Machine.Name, "shell")
@@ -189,18 +189,18 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 		run.scope = admin.Of(s.Environment).Kernel().Root().Child("shell").Label(s.Machine.Name, "shell")
 	}
 	removeHook := run.scope.OnKill(func() {
-		if run.stopped {
-			run.end(interrupted)
+		if run.interrupted {
+			run.end(exitInterrupted)
 			return
 		}
 		s.inner = nil
 		say("Connection to " + s.Machine.Name + " closed by remote host.\n")
-		run.end(sshFailed)
+		run.end(exitSSHFailed)
 	})
 	s.Budget = &program.Budget{}
 	run.scope.Go("script", func(p *sim.Proc) {
-		s.script(p, file.Stmts, streams)
-		s.Tell(streams)
+		s.runStatements(p, file.Stmts, streams)
+		s.ReportFinishedJobs(streams)
 		removeHook()
 		run.end(s.Status)
 		run.scope.Kill("the script ended")
@@ -209,26 +209,26 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 }
 
 // runStatements runs each statement in this shell, or in the nested session if one is open.
-func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
+func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	s.Exited = false
 	cause := p.Kernel().Cause()
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.Because(cause)
 		if s.running != nil {
-			s.running.screen.next()
+			s.running.screen.startCommand()
 		}
 		there := s.inner
 		if there == nil {
 			s.Shell.Run(p, list[i:i+1], io)
 			if s.Login != nil {
-				s.inner = sessionOf(s.Login)
+				s.inner = newLoginSession(s.Login)
 				s.Login = nil
 			}
 		} else {
-			s.Status = there.visit(p, io, list[i:i+1])
+			s.Status = there.runRemote(p, io, list[i:i+1])
 			if there.closed {
 				s.inner = nil
-				s.leave(p, there.login, io)
+				s.finishLogin(p, there.login, io)
 			}
 		}
 		if s.Status != 0 && s.running != nil {
@@ -237,7 +237,7 @@ func (s *Session) script(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	}
 	s.closed = s.Exited
 	if s.closed {
-		s.End(p, io)
+		s.RunExitTrap(p, io)
 	}
 }
 
@@ -270,9 +270,9 @@ func (s *Session) Interrupt() {
 		return
 	}
 	for at := s; at != nil; at = at.inner {
-		at.Status = interrupted
+		at.Status = exitInterrupted
 	}
-	run.stopped = true
+	run.interrupted = true
 	run.scope.Kill("interrupted")
 }
 
@@ -288,7 +288,7 @@ func (s *Session) innermost() *Session {
 }
 
 // Location returns the machine on which the next command would run, and the working directory as a prompt shows it.
-func (s *Session) At() (machine, dir string) {
+func (s *Session) Location() (machine, dir string) {
 	s = s.innermost()
 	dir = s.Dir
 	if rest, ok := strings.CutPrefix(dir, Home); ok {
@@ -305,7 +305,7 @@ func (s *Session) Variable(name string) string { return s.innermost().Lookup(nam
 
 // hasOnlyFaults reports whether a script consists only of fault commands, which do not need the session's machine to be
 // up.
-func onlyFaults(file *syntax.File) bool {
+func hasOnlyFaults(file *syntax.File) bool {
 	for _, stmt := range file.Stmts {
 		call, ok := stmt.Cmd.(*syntax.CallExpr)
 		if !ok || len(call.Args) == 0 || call.Args[0].Lit() != "fault" || len(stmt.Redirs) > 0 {

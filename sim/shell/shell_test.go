@@ -22,16 +22,16 @@ import (
 )
 
 // fakeCluster is a Cluster of bare machines that records the faults injected into it.
-type lab struct {
-	kernel *sim.Kernel
-	spec   *spec.Cluster
-	dc     *hardware.Datacenter
-	acts   []string
-	hit    map[string][]truth.Victim
+type fakeCluster struct {
+	kernel  *sim.Kernel
+	spec    *spec.ClusterSpec
+	dc      *hardware.Datacenter
+	actions []string
+	victims map[string][]truth.Victim
 }
 
-func newLab() *lab {
-	l := &lab{kernel: sim.New(1), hit: map[string][]truth.Victim{}, spec: &spec.Cluster{Kubernetes: "v1.36",
+func newFakeCluster() *fakeCluster {
+	l := &fakeCluster{kernel: sim.New(1), victims: map[string][]truth.Victim{}, spec: &spec.ClusterSpec{Kubernetes: "v1.36",
 		Topology: spec.Stacked, ControlPlanes: 3, Workers: []spec.Worker{{Name: "worker-1"}, {Name: "worker-2"}},
 		Zones: []string{"a", "b", "c"}}}
 	l.dc = hardware.New(l.kernel, hardware.NetworkConfig{Latency: time.Millisecond})
@@ -42,67 +42,75 @@ func newLab() *lab {
 	return l
 }
 
-func (l *lab) Kernel() *sim.Kernel                                            { return l.kernel }
-func (l *lab) Spec() *spec.Cluster                                            { return l.spec }
-func (l *lab) World() truth.World                                             { return l }
-func (l *lab) Machine(name string) *hardware.Machine                          { return l.dc.Machine(name) }
-func (l *lab) Faults() Faults                                                 { return l }
-func (l *lab) Systemd(string) *systemd.Manager                                { return nil }
-func (l *lab) Rules(string) *kubeproxy.Table                                  { return nil }
-func (l *lab) Capacity(string) corev1.ResourceList                            { return nil }
-func (l *lab) Registry() *containerd.Registry                                 { return &containerd.Registry{} }
-func (l *lab) Containerd(string) *containerd.Runtime                          { return nil }
-func (l *lab) Client(*hardware.Process, controlplane.ClientConfig) api.Client { panic("no API here") }
-func (l *lab) Changes() *truth.Changes                                        { return &truth.Changes{} }
-func (l *lab) Objects(*api.Resource) []api.Object                             { return nil }
-func (l *lab) Machines() []truth.Machine                                      { return nil }
-func (l *lab) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool)     { return nil, 0, false }
-func (l *lab) Inspect(string) truth.Machine                                   { return truth.Machine{} }
-func (l *lab) Leaders(string) []string                                        { return nil }
-func (l *lab) Heartbeat(string) sim.Time                                      { return 0 }
-func (l *lab) APIReady() []truth.Ready                                        { return nil }
-func (l *lab) Holder(component string) string {
+func (l *fakeCluster) Kernel() *sim.Kernel                   { return l.kernel }
+func (l *fakeCluster) Spec() *spec.ClusterSpec               { return l.spec }
+func (l *fakeCluster) World() truth.World                    { return l }
+func (l *fakeCluster) Machine(name string) *hardware.Machine { return l.dc.Machine(name) }
+func (l *fakeCluster) Faults() Faults                        { return l }
+func (l *fakeCluster) Systemd(string) *systemd.Manager       { return nil }
+func (l *fakeCluster) Rules(string) *kubeproxy.Table         { return nil }
+func (l *fakeCluster) Capacity(string) corev1.ResourceList   { return nil }
+func (l *fakeCluster) Registry() *containerd.Registry        { return &containerd.Registry{} }
+func (l *fakeCluster) Containerd(string) *containerd.Runtime { return nil }
+func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
+	panic("no API here")
+}
+func (l *fakeCluster) Changes() *truth.Changes            { return &truth.Changes{} }
+func (l *fakeCluster) Objects(*api.Resource) []api.Object { return nil }
+func (l *fakeCluster) Machines() []truth.Machine          { return nil }
+func (l *fakeCluster) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) {
+	return nil, 0, false
+}
+func (l *fakeCluster) Inspect(string) truth.Machine         { return truth.Machine{} }
+func (l *fakeCluster) Leaders(string) []string              { return nil }
+func (l *fakeCluster) Heartbeat(string) sim.Time            { return 0 }
+func (l *fakeCluster) APIReady() []truth.APIServerReadiness { return nil }
+func (l *fakeCluster) Holder(component string) string {
 	return map[string]string{"kube-scheduler": "cp-3"}[component]
 }
-func (l *lab) Etcd() truth.Etcd {
+func (l *fakeCluster) Etcd() truth.Etcd {
 	return truth.Etcd{Leader: "cp-2", Members: []truth.Member{{Name: "cp-1", Machine: "cp-1", Up: true},
 		{Name: "cp-2", Machine: "cp-2", Up: true}, {Name: "cp-3", Machine: "cp-3"}}}
 }
 
-func (l *lab) note(format string, args ...any) error {
-	l.acts = append(l.acts, fmt.Sprintf(format, args...))
+func (l *fakeCluster) record(format string, args ...any) error {
+	l.actions = append(l.actions, fmt.Sprintf(format, args...))
 	return nil
 }
 
-func (l *lab) Crash(m string) error {
+func (l *fakeCluster) Crash(m string) error {
 	if m == "worker-2" {
 		return fmt.Errorf("worker-2 is off")
 	}
 	l.dc.Machine(m).PowerOff()
-	return l.note("crash %s", m)
+	return l.record("crash %s", m)
 }
-func (l *lab) Start(m string) error                      { return l.note("start %s", m) }
-func (l *lab) Reboot(m string, away time.Duration) error { return l.note("reboot %s %s", m, away) }
-func (l *lab) Return()                                   { _ = l.note("return") }
-func (l *lab) Over() sim.Time                            { return 0 }
-func (l *lab) Victims() map[string][]truth.Victim        { return l.hit }
-func (l *lab) Kill(c, m string) error                    { return l.note("kill %s %s", c, m) }
-func (l *lab) KillPod(ns, name string) error             { return l.note("kill pod %s/%s", ns, name) }
-func (l *lab) Pause(c, m string, d time.Duration) error  { return l.note("pause %q %s %s", c, m, d) }
-func (l *lab) Isolate(m string) error                    { return l.note("isolate %s", m) }
-func (l *lab) SlowLink(a, b string, d, j time.Duration) error {
-	return l.note("slow %s %s %s %s", a, b, d, j)
+func (l *fakeCluster) Start(m string) error { return l.record("start %s", m) }
+func (l *fakeCluster) Reboot(m string, away time.Duration) error {
+	return l.record("reboot %s %s", m, away)
 }
-func (l *lab) DropLink(a, b string, perMillion int64) error {
-	return l.note("drop %s %s %d", a, b, perMillion)
+func (l *fakeCluster) FinishReboots()                     { _ = l.record("return") }
+func (l *fakeCluster) EndTime() sim.Time                  { return 0 }
+func (l *fakeCluster) Victims() map[string][]truth.Victim { return l.victims }
+func (l *fakeCluster) Kill(c, m string) error             { return l.record("kill %s %s", c, m) }
+func (l *fakeCluster) KillPod(ns, name string) error      { return l.record("kill pod %s/%s", ns, name) }
+func (l *fakeCluster) Pause(c, m string, d time.Duration) error {
+	return l.record("pause %q %s %s", c, m, d)
 }
-func (l *lab) Inject(m string, fault hardware.Injection) error {
+func (l *fakeCluster) Isolate(m string) error { return l.record("isolate %s", m) }
+func (l *fakeCluster) SlowLink(a, b string, d, j time.Duration) error {
+	return l.record("slow %s %s %s %s", a, b, d, j)
+}
+func (l *fakeCluster) DropLink(a, b string, perMillion int64) error {
+	return l.record("drop %s %s %d", a, b, perMillion)
+}
+func (l *fakeCluster) Inject(m string, fault hardware.Injection) error {
 	fault.Apply(l.dc.Machine(m))
-	return l.note("%s %s%s", fault.Reason, m, l.diskState(m))
+	return l.record("%s %s%s", fault.Reason, m, l.diskState(m))
 }
 
 // diskState describes the faults of a machine's disk.
-func (l *lab) diskState(machine string) (state string) {
+func (l *fakeCluster) diskState(machine string) (state string) {
 	for _, fault := range l.dc.Machine(machine).Faults() {
 		switch fault.Kind {
 		case hardware.FaultSlowDisk:
@@ -114,15 +122,15 @@ func (l *lab) diskState(machine string) (state string) {
 	return state
 }
 
-func (l *lab) LoseDisk(m string) error                   { return l.note("lose-disk %s", m) }
-func (l *lab) SkewClock(m string, d time.Duration) error { return l.note("skew %s %s", m, d) }
-func (l *lab) Heal(machines []string) error              { return l.note("heal %v", machines) }
-func (l *lab) Partition(a, b []string, oneWay, reject bool) error {
-	return l.note("partition %v %v %t %t", a, b, oneWay, reject)
+func (l *fakeCluster) LoseDisk(m string) error                   { return l.record("lose-disk %s", m) }
+func (l *fakeCluster) SkewClock(m string, d time.Duration) error { return l.record("skew %s %s", m, d) }
+func (l *fakeCluster) Heal(machines []string) error              { return l.record("heal %v", machines) }
+func (l *fakeCluster) Partition(a, b []string, oneWay, reject bool) error {
+	return l.record("partition %v %v %t %t", a, b, oneWay, reject)
 }
 
 // runScript runs a script to completion in session s and returns its result.
-func (l *lab) typed(t *testing.T, s *Session, text string) Result {
+func (l *fakeCluster) runScript(t *testing.T, s *Session, text string) Result {
 	t.Helper()
 	done := s.Run(text)
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now().Add(time.Hour)))
@@ -133,7 +141,7 @@ func (l *lab) typed(t *testing.T, s *Session, text string) Result {
 	return result
 }
 
-func TestShellDoesWhatBashDoes(t *testing.T) {
+func TestShellBehavesLikeBash(t *testing.T) {
 	for _, test := range []struct {
 		script, stdout, stderr string
 		exit                   int
@@ -188,8 +196,8 @@ func TestShellDoesWhatBashDoes(t *testing.T) {
 		{script: "echo 'a", stderr: "bash: 1:6: reached EOF without closing quote `'`\n", exit: 2},
 		{script: "date -u +%T; sleep 1m30s; date +%T", stdout: "00:00:00\n00:01:30\n"},
 	} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), test.script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, test.stderr}, got, test.script)
 	}
 }
@@ -218,16 +226,16 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 		"fault heal":                                        {"heal []"},
 		"fault heal worker-1 worker-2":                      {"heal [worker-1 worker-2]"},
 	} {
-		l := newLab()
+		l := newFakeCluster()
 		require.Empty(t, Check(script, l.spec), script)
-		l.typed(t, NewSession(l, "admin"), script)
-		assert.Equal(t, acts, l.acts, script)
+		l.runScript(t, NewSession(l, "admin"), script)
+		assert.Equal(t, acts, l.actions, script)
 	}
 }
 
 // Each fault verb must have a distinct effect, so that a new verb cannot silently fall through to the behavior of
 // another.
-func TestNoTwoFaultVerbsDoTheSame(t *testing.T) {
+func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 	does := map[string]string{} // maps each recorded action to the verb that caused it
 	for _, v := range faultKinds {
 		targets := "cp-1"
@@ -237,18 +245,18 @@ func TestNoTwoFaultVerbsDoTheSame(t *testing.T) {
 		case v.targets == oneLink, v.targets == twoGroups:
 			targets = "cp-1 cp-2"
 		}
-		words := append([]string{"fault", v.name, targets}, v.example()...)
-		l := newLab()
-		result := l.typed(t, NewSession(l, "admin"), strings.Join(words, " "))
+		words := append([]string{"fault", v.name, targets}, v.exampleArgs()...)
+		l := newFakeCluster()
+		result := l.runScript(t, NewSession(l, "admin"), strings.Join(words, " "))
 		require.Empty(t, result.Stderr, v.name)
-		require.Len(t, l.acts, 1, v.name)
-		act, _, _ := strings.Cut(l.acts[0], " ")
+		require.Len(t, l.actions, 1, v.name)
+		act, _, _ := strings.Cut(l.actions[0], " ")
 		require.Empty(t, does[act], "%s does the same as %s", v.name, does[act])
 		does[act] = v.name
 	}
 }
 
-func TestFaultSaysWhatItCannotDo(t *testing.T) {
+func TestFaultReportsErrors(t *testing.T) {
 	for script, says := range map[string]string{ // any order: the test cases are independent
 		"fault crash worker-2":                         "fault crash: worker-2 is off\n",
 		"fault isolate holder/kube-controller-manager": "fault isolate: no instance holds the lock of kube-controller-manager now\n",
@@ -257,8 +265,8 @@ func TestFaultSaysWhatItCannotDo(t *testing.T) {
 		"fault pause cp-1":                             "fault pause: --for is missing or negative; usage: fault pause COMPONENT@TARGET|TARGET --for 60s\n",
 		"fault kill worker-1":                          "fault kill: \"worker-1\": fault kill wants COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash\n",
 	} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), script)
 		assert.Equal(t, says, got.Stderr, script)
 		assert.NotZero(t, got.Exit, script)
 	}
@@ -266,8 +274,8 @@ func TestFaultSaysWhatItCannotDo(t *testing.T) {
 
 func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
 	for _, script := range []string{"perl -e 1", "minikube ip", "ssh-keygen -f id"} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), script)
 		name, _, _ := strings.Cut(script, " ")
 		assert.Regexp(t, "^"+name+": .* not modelled by ksim", got.Stderr)
 		assert.Equal(t, 1, got.Exit, script)
@@ -275,63 +283,63 @@ func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
 }
 
 func TestScriptEndsWithItsMachine(t *testing.T) {
-	l := newLab()
+	l := newFakeCluster()
 	session := NewSession(l, "cp-1")
-	got := l.typed(t, session, "echo before; fault crash cp-1; echo after")
+	got := l.runScript(t, session, "echo before; fault crash cp-1; echo after")
 	assert.Equal(t, Result{255, "before\n", "Connection to cp-1 closed by remote host.\n"}, got)
-	got = l.typed(t, session, "echo x")
+	got = l.runScript(t, session, "echo x")
 	assert.Equal(t, Result{Exit: 255, Stderr: "ssh: connect to host cp-1 port 22: No route to host\n"}, got)
-	got = l.typed(t, session, "fault start cp-1")
+	got = l.runScript(t, session, "fault start cp-1")
 	assert.Equal(t, Result{}, got, "faults are not typed on the machine")
 }
 
-func TestNobodyLogsInToAMachineThatStillBoots(t *testing.T) {
-	l := newLab()
+func TestSSHIsRefusedDuringBoot(t *testing.T) {
+	l := newFakeCluster()
 	l.dc.AddMachine(hardware.MachineSpec{Name: "slow", BootMin: time.Minute, BootMax: time.Minute}).PowerOn()
 	const refused = "ssh: connect to host slow port 22: Connection refused\n"
-	assert.Equal(t, Result{0, "slow\n", refused + refused}, l.typed(t, NewSession(l, "admin"),
+	assert.Equal(t, Result{0, "slow\n", refused + refused}, l.runScript(t, NewSession(l, "admin"),
 		"ssh slow hostname; scp slow:/etc/x .; sleep 60; ssh slow hostname"))
 	l.dc.Machine("slow").PowerOff()
 	l.dc.Machine("slow").PowerOn()
-	assert.Equal(t, Result{255, "", refused}, l.typed(t, NewSession(l, "slow"), "hostname"))
+	assert.Equal(t, Result{255, "", refused}, l.runScript(t, NewSession(l, "slow"), "hostname"))
 }
 
-func TestSSHLeadsToAnotherMachineUntilExit(t *testing.T) {
-	l := newLab()
+func TestSSHSessionLastsUntilExit(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
 	assert.Equal(t, Result{3, "cp-1 none\nadmin\n", ""},
-		l.typed(t, session, "X=1; ssh cp-1 'echo $(hostname) ${X:-none}'; hostname; ssh cp-2 exit 3"))
-	got := l.typed(t, session, "ssh root@cp-1\nhostname; echo x > /etc/there\nssh cp-2\nhostname")
+		l.runScript(t, session, "X=1; ssh cp-1 'echo $(hostname) ${X:-none}'; hostname; ssh cp-2 exit 3"))
+	got := l.runScript(t, session, "ssh root@cp-1\nhostname; echo x > /etc/there\nssh cp-2\nhostname")
 	assert.Equal(t, "cp-1\ncp-2\n", got.Stdout)
-	machine, _ := session.At()
+	machine, _ := session.Location()
 	assert.Equal(t, "cp-2", machine)
-	got = l.typed(t, session, "exit\ncat /etc/there\nexit\nhostname; ls /etc")
+	got = l.runScript(t, session, "exit\ncat /etc/there\nexit\nhostname; ls /etc")
 	assert.Equal(t, Result{0, "x\nadmin\n", "logout\nConnection to cp-2 closed.\nlogout\nConnection to cp-1 closed.\n"}, got)
-	l.typed(t, session, "ssh cp-1")
+	l.runScript(t, session, "ssh cp-1")
 	l.dc.Machine("cp-1").PowerOff()
-	got = l.typed(t, session, "hostname; hostname")
+	got = l.runScript(t, session, "hostname; hostname")
 	assert.Equal(t, Result{0, "admin\n", "Connection to cp-1 closed by remote host.\n"}, got)
-	got = l.typed(t, session, "ssh cp-1; ssh nowhere")
+	got = l.runScript(t, session, "ssh cp-1; ssh nowhere")
 	assert.Equal(t, Result{255, "", "ssh: connect to host cp-1 port 22: No route to host\n" +
 		"ssh: Could not resolve hostname nowhere: Name or service not known\n"}, got)
 }
 
-func TestShellsAreTypedIntoUntilExit(t *testing.T) {
+func TestNestedShellsLastUntilExit(t *testing.T) {
 	for typed, farewell := range map[string]string{ // any order: the test cases are independent
 		"bash": "exit\n", "sudo -i": "logout\n", "sudo -s": "exit\n", "su": "exit\n", "su -": "logout\n",
 		"sudo su - root": "logout\n", "ssh -t cp-1 sudo -i": "logout\nConnection to cp-1 closed.\n",
 	} {
-		l := newLab()
+		l := newFakeCluster()
 		session := NewSession(l, "admin")
-		assert.Equal(t, Result{0, "inner\n", ""}, l.typed(t, session, "X=outer; "+typed+"\nX=inner; echo $X"), typed)
+		assert.Equal(t, Result{0, "inner\n", ""}, l.runScript(t, session, "X=outer; "+typed+"\nX=inner; echo $X"), typed)
 		assert.True(t, session.Nested(), typed)
-		assert.Equal(t, Result{3, "", farewell}, l.typed(t, session, "exit 3"), typed)
+		assert.Equal(t, Result{3, "", farewell}, l.runScript(t, session, "exit 3"), typed)
 		assert.False(t, session.Nested(), typed)
-		assert.Equal(t, "outer admin\n", l.typed(t, session, "echo $X $(hostname)").Stdout, typed)
+		assert.Equal(t, "outer admin\n", l.runScript(t, session, "echo $X $(hostname)").Stdout, typed)
 	}
 }
 
-func TestShellsRunWhatTheirInputHolds(t *testing.T) {
+func TestShellsRunScriptsFromStdin(t *testing.T) {
 	const noTerminal = "Pseudo-terminal will not be allocated because stdin is not a terminal.\n"
 	for _, test := range []struct {
 		script, stdout, stderr string
@@ -347,14 +355,14 @@ func TestShellsRunWhatTheirInputHolds(t *testing.T) {
 			stdout: "hello\nyes\n"},
 		{script: "printf 'echo one\\n# hostname\\necho (\\necho two\\n' | bash 2>/dev/null", stdout: "one\n", exit: 2},
 	} {
-		l := newLab()
-		got := l.typed(t, NewSession(l, "admin"), test.script)
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, test.stderr}, got, test.script)
 	}
 }
 
-func TestMachinesTellOfThemselves(t *testing.T) {
-	l := newLab()
+func TestSystemInfoCommandsDescribeMachine(t *testing.T) {
+	l := newFakeCluster()
 	certificate := hardware.Certificate{Subject: "kube-apiserver", Issuer: "kubernetes",
 		NotAfter: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
 	require.NoError(t, l.dc.Machine("cp-1").Disk().WriteFile("/root/a.crt", certificate.PEM()))
@@ -363,7 +371,7 @@ func TestMachinesTellOfThemselves(t *testing.T) {
 		require.NoError(t, err)
 	})
 	session := NewSession(l, "cp-1")
-	session.Prompt = true
+	session.Interactive = true
 	for _, test := range [][2]string{
 		{"openssl x509 -enddate -subject -noout -in a.crt", "notAfter=Jan  1 00:00:00 2027 GMT\nsubject=CN = kube-apiserver\n"},
 		{"cat a.crt | openssl x509 -noout -checkend 86400", "Certificate will not expire\n"},
@@ -375,14 +383,14 @@ func TestMachinesTellOfThemselves(t *testing.T) {
 		{"history 2", "    7  uptime -p\n    8  history 2\n"},
 		{"clear", "\x1b[H\x1b[2J\x1b[3J"},
 	} {
-		assert.Equal(t, test[1], l.typed(t, session, test[0]).Stdout, test[0])
+		assert.Equal(t, test[1], l.runScript(t, session, test[0]).Stdout, test[0])
 	}
 }
 
-func TestCompletionIsThatOfTheCommands(t *testing.T) {
-	l := newLab()
+func TestCompletionSuggestsSubcommandsFlagsAndTargets(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
-	l.typed(t, session, "touch a.yaml")
+	l.runScript(t, session, "touch a.yaml")
 	for line, want := range map[string][]string{ // any order: the test cases are independent
 		"kubectl roll": {"rollout"}, "kubectl rollout sta": {"status"}, "kubectl create dep": {"deployment"},
 		"kubectl config use": {"use-context"}, "kubectl set im": {"image"}, "kubectl auth can": {"can-i"},
@@ -403,8 +411,8 @@ func TestCompletionIsThatOfTheCommands(t *testing.T) {
 	}
 }
 
-func TestInterruptEndsWhatRunsAndKeepsTheSession(t *testing.T) {
-	l := newLab()
+func TestInterruptStopsScriptAndKeepsSession(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
 	done := session.Run("cd /etc; echo before; sleep infinity; echo after")
 	require.NoError(t, l.kernel.RunUntil(sim.Time(time.Minute)))
@@ -413,10 +421,10 @@ func TestInterruptEndsWhatRunsAndKeepsTheSession(t *testing.T) {
 	done.Then(l.kernel.Root(), func(r Result, _ error) { got = r })
 	require.NoError(t, l.kernel.RunUntil(l.kernel.Now()))
 	assert.Equal(t, Result{130, "before\n", ""}, got)
-	assert.Equal(t, "130 /etc\n", l.typed(t, session, "echo $? $(pwd)").Stdout)
+	assert.Equal(t, "130 /etc\n", l.runScript(t, session, "echo $? $(pwd)").Stdout)
 }
 
-func TestEveryFaultVerbHasAnExampleThatChecks(t *testing.T) {
+func TestEveryCommandAndFaultVerbHasHelp(t *testing.T) {
 	for _, v := range faultKinds {
 		assert.Contains(t, v.usage, "fault "+v.name)
 		assert.NotEmpty(t, v.help)
@@ -427,28 +435,28 @@ func TestEveryFaultVerbHasAnExampleThatChecks(t *testing.T) {
 	}
 }
 
-func TestCallsTellsAScriptFromProse(t *testing.T) {
+func TestInvokesCommandDistinguishesScriptsFromProse(t *testing.T) {
 	for _, script := range []string{"kubectl get nodes", "# first\nA=1 /usr/bin/kubectl get pods | wc -l",
 		"for i in 1 2; do sleep $i; done"} {
-		assert.True(t, Calls(script), script)
+		assert.True(t, InvokesCommand(script), script)
 	}
 	for _, text := range []string{"I could not do it", "I couldn't do it", "", "A=1", "<p>kubectl get nodes</p>",
 		"[.ShellClassInfo]"} {
-		assert.False(t, Calls(text), text)
+		assert.False(t, InvokesCommand(text), text)
 	}
 }
 
 // A script is split into the commands that a user would type. Long unterminated input must be handled quickly, because
 // it may come from an untrusted source.
-func TestCommandsOfAScript(t *testing.T) {
+func TestScriptIsSplitIntoCommands(t *testing.T) {
 	lines := strings.Repeat("kubectl get pods (\n", 20_000)
 	heredoc := "cat <<EOF\n" + lines + "EOF"
-	commands, rest := Commands("true; false\n\n# a comment\nif true\nthen\n  ls\nfi\n" + heredoc +
+	commands, rest := SplitCommands("true; false\n\n# a comment\nif true\nthen\n  ls\nfi\n" + heredoc +
 		"\ndone\nls \\\n  -l\nfor x")
 	require.Equal(t, []string{"true; false", "if true\nthen\n  ls\nfi", heredoc, "done", "ls \\\n  -l"}, commands)
 	require.Equal(t, "for x", rest)
 	for _, begin := range []string{"echo '", "(\n", "{ cat <<E\n"} {
-		commands, rest = Commands(begin + strings.Repeat("b # )\n", 30_000))
+		commands, rest = SplitCommands(begin + strings.Repeat("b # )\n", 30_000))
 		require.Equal(t, []int{0, 180_000 + len(begin)}, []int{len(commands), len(rest)}, begin)
 	}
 }
@@ -463,18 +471,18 @@ func TestLoopsOverPlainWordsAreChecked(t *testing.T) {
 		`for m in $(cat file) cp-7; do fault crash $m; done`:                                0,
 		`for m in cp-7; do kubectl get nodes; done; for m in cp-1; do fault start $m; done`: 0,
 	} {
-		assert.Len(t, Check(script, newLab().spec), wrong, script)
+		assert.Len(t, Check(script, newFakeCluster().spec), wrong, script)
 	}
 }
 
-func TestAMovingTargetMeansOnlyMachinesThatStillHaveItsFault(t *testing.T) {
-	l := newLab()
+func TestMovingTargetIgnoresRecoveredMachines(t *testing.T) {
+	l := newFakeCluster()
 	session := NewSession(l, "admin")
 	remembered := func(verb string, victims ...truth.Victim) []string {
-		l.acts = nil
-		l.hit["etcd/leader"] = victims
-		l.typed(t, session, "fault "+verb+" etcd/leader")
-		return l.acts
+		l.actions = nil
+		l.victims["etcd/leader"] = victims
+		l.runScript(t, session, "fault "+verb+" etcd/leader")
+		return l.actions
 	}
 	isolated := truth.Victim{Machine: "cp-1"}
 	crashed := truth.Victim{Machine: "cp-3", Crashed: true}

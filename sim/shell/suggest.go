@@ -31,17 +31,17 @@ func FaultsOn(targets ...string) []Suggestion {
 			fits = fits && len(targets) == 2
 		}
 		if fits {
-			found = append(found, Suggestion{strings.Join(append([]string{"fault", v.name, all}, v.example()...), " "), v.help})
+			found = append(found, Suggestion{strings.Join(append([]string{"fault", v.name, all}, v.exampleArgs()...), " "), v.help})
 		}
 	}
 	return found
 }
 
-var optional = regexp.MustCompile(` \[[^\]]*\]`)
+var optionalArgPattern = regexp.MustCompile(` \[[^\]]*\]`)
 
 // exampleArgs returns the required arguments after the targets, taken from the usage line, such as 500ms or --for 60s.
-func (v *faultKind) example() []string {
-	return slices.DeleteFunc(strings.Fields(optional.ReplaceAllString(v.usage, "")), func(word string) bool {
+func (v *faultKind) exampleArgs() []string {
+	return slices.DeleteFunc(strings.Fields(optionalArgPattern.ReplaceAllString(v.usage, "")), func(word string) bool {
 		return !strings.HasPrefix(word, "--") && (word[0] < '0' || word[0] > '9')
 	})
 }

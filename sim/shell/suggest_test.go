@@ -8,8 +8,8 @@ import (
 )
 
 // Every fault verb is suggested for some target, and every suggestion is a valid command.
-func TestFaultsThatAreOfferedCanBeTyped(t *testing.T) {
-	spec := newLab().Spec()
+func TestSuggestedFaultsAreValid(t *testing.T) {
+	spec := newFakeCluster().Spec()
 	offered := map[string]bool{}
 	for _, targets := range [][]string{{"cp-1"}, {"cp-1", "worker-1"}, {"cp-1,worker-1", "worker-2"}, {"role/worker"},
 		{"etcd@cp-1"}, {"pod/web-1"}} {

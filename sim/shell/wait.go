@@ -26,7 +26,7 @@ func waitCommand() *command {
 			if !judges {
 				return c.Failf(program.ExitUsage, "wait: conditions do not work here")
 			}
-			if err := cluster.Await(c.Proc, program.Words(c.Args[2:])); err != nil {
+			if err := cluster.Await(c.Proc, program.JoinArgs(c.Args[2:])); err != nil {
 				return c.Failf(program.ExitUsage, "wait: %v", err)
 			}
 			return 0

@@ -117,7 +117,7 @@ func BenchmarkCall(b *testing.B) {
 }
 
 // newEtcdCluster starts three etcd members, and a client process on a fourth machine.
-func group(b *testing.B) (*hardware.Datacenter, *raft.Client) {
+func newEtcdCluster(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 	k := sim.New(1)
 	b.Cleanup(k.Close)
 	dc := hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond})
@@ -144,7 +144,7 @@ func group(b *testing.B) (*hardware.Datacenter, *raft.Client) {
 // BenchmarkRaftCommit measures one 500-byte write to a three-member etcd cluster, from the client's request to the
 // response.
 func BenchmarkRaftCommit(b *testing.B) {
-	dc, client := group(b)
+	dc, client := newEtcdCluster(b)
 	k := dc.Kernel()
 	value := make([]byte, 500)
 	b.ReportAllocs()
@@ -174,12 +174,12 @@ func BenchmarkNodeFailure(b *testing.B) {
 	require.NoError(b, err)
 	var virtual time.Duration
 	var writes int64
-	keeper := memory.Keep(memory.Budget)
-	look := func(time.Duration) bool { keeper.Look(); return true }
+	keeper := memory.NewGCTuner(memory.Budget)
+	look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
 	b.ReportAllocs()
 	began := cpuTime()
 	for b.Loop() {
-		run, result, err := runner.Play(scenario, runner.Options{Progress: look})
+		run, result, err := runner.Execute(scenario, runner.Options{Progress: look})
 		require.NoError(b, err)
 		require.Equal(b, "pass", string(result.Verdict))
 		virtual, writes = run.Kernel.Now().Duration(), run.Cluster.World().Etcd().Revision
@@ -193,7 +193,7 @@ func BenchmarkNodeFailure(b *testing.B) {
 // bareRaft returns the CPU time that three etcd members use over the given virtual time, with the given number of
 // evenly spaced 500-byte writes.
 func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
-	dc, client := group(b)
+	dc, client := newEtcdCluster(b)
 	k := dc.Kernel()
 	const rounds = 10
 	put := &raft.PutRequest{Key: []byte("/registry/leases/kube-node-lease/worker-1"), Value: make([]byte, 500)}
@@ -205,7 +205,7 @@ func bareRaft(b *testing.B, virtual time.Duration, writes int64) time.Duration {
 			client.Start(put, time.Minute, func(_ any, err error) { require.NoError(b, err) })
 		}
 		require.NoError(b, k.RunUntil(k.Now().Add(100*time.Millisecond)))
-		dc.Stir() // keep the etcd members from quiescing
+		dc.Wake() // keep the etcd members from quiescing
 	}
 	return (cpuTime() - began) / rounds
 }
@@ -256,11 +256,11 @@ expect:
   - {name: containers go on, always: 'machines["worker-2"].containers.size() > 0'}
 `)})
 	require.NoError(b, err)
-	keeper := memory.Keep(memory.Budget)
+	keeper := memory.NewGCTuner(memory.Budget)
 	for b.Loop() {
 		began := cpuTime()
-		look := func(time.Duration) bool { keeper.Look(); return true }
-		run, result, err := runner.Play(scenario, runner.Options{Quiet: true, Progress: look})
+		look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
+		run, result, err := runner.Execute(scenario, runner.Options{OmitEvents: true, Progress: look})
 		require.NoError(b, err)
 		require.Equal(b, runner.Pass, result.Verdict, "%v", result.Expectations)
 		b.ReportMetric(float64(run.Kernel.Now())/float64(cpuTime()-began), "x-life")
@@ -268,7 +268,7 @@ expect:
 }
 
 func zoneLoss(b *testing.B, nodes, pods int) {
-	keeper := memory.Keep(memory.Budget)
+	keeper := memory.NewGCTuner(memory.Budget)
 	for b.Loop() {
 		began := cpuTime()
 		k := sim.New(1)
@@ -279,12 +279,12 @@ func zoneLoss(b *testing.B, nodes, pods int) {
 			for !done() {
 				for range 60 {
 					require.NoError(b, k.RunUntil(k.Now().Add(time.Second)))
-					keeper.Look()
+					keeper.CollectIfNeeded()
 				}
 				require.Less(b, k.Now(), limit)
 			}
 		}
-		step(10*time.Minute, func() bool { return countNodes(c) == nodes+3 })
+		step(10*time.Minute, func() bool { return countReadyNodes(c) == nodes+3 })
 		createDeployments(b, c, pods)
 		step(30*time.Minute, func() bool { return countRunning(c) == pods })
 		for _, m := range c.Spec().Machines() {
@@ -302,10 +302,10 @@ func zoneLoss(b *testing.B, nodes, pods int) {
 	}
 }
 
-func largeSpec(nodes int) *spec.Cluster {
-	s := &spec.Cluster{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Stacked, ControlPlanes: 3,
+func largeSpec(nodes int) *spec.ClusterSpec {
+	s := &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Stacked, ControlPlanes: 3,
 		Zones: []string{"a", "b", "c", "d", "e"},
-		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, On: spec.OnMachines, Check: "/healthz",
+		LoadBalancer: &spec.LoadBalancer{Kind: spec.HAProxy, Placement: spec.OnMachines, Check: "/healthz",
 			Inter: 2 * time.Second, Fall: 3, Rise: 2, Timeout: time.Hour},
 		Network: spec.Network{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}, Fsync: time.Millisecond}
 	for i := range nodes {
@@ -347,7 +347,7 @@ func createDeployments(b *testing.B, c *cluster.Cluster, pods int) {
 	}
 }
 
-func countNodes(c *cluster.Cluster) int {
+func countReadyNodes(c *cluster.Cluster) int {
 	n := 0
 	for _, object := range c.World().Objects(api.Nodes) {
 		for _, condition := range object.(*corev1.Node).Status.Conditions {

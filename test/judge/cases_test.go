@@ -16,7 +16,7 @@ import (
 
 // These are regression cases in which the UI once made a false statement. A command is typed at 10s, and the screen is
 // checked at the given time. Only a sample of the cases runs unless KSIM_TESTS=all is set.
-func TestMomentsThatWereToldWrongly(t *testing.T) {
+func TestPastScreenErrorsStayFixed(t *testing.T) {
 	const two, three = "{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 3, zones: [a, b, c]}"
 	for i, c := range []struct {
 		cluster, command string
@@ -32,7 +32,7 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"}, // the machine is still off at that time
 		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
 			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server can observe the change
-		{three, agent + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one of the pods only returns with its machine
+		{three, createDaemonSet + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one of the pods only returns with its machine
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
 			"fault crash pool-of-a-cloud-with-long-names-x1k2", time.Minute, 80,
 			`(?m)^ pool\S+x1k2 .*off(.|\n)*^ pool\S+p9qz `, ""},
@@ -77,9 +77,9 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 		require.NoError(t, err)
 		run, err := session.New(s, session.Options{Seed: 1})
 		require.NoError(t, err)
-		run.Advance(10*time.Second, never)
+		run.Advance(10*time.Second, neverStop)
 		run.Type(c.command)
-		run.Advance(c.at, never)
+		run.Advance(c.at, neverStop)
 		shown := strings.ReplaceAll(cockpit.Print(run, c.width, 40), "\u00a0", " ")
 		assert.Regexp(t, c.sees, shown, c.command)
 		if c.not != "" {
@@ -90,12 +90,12 @@ func TestMomentsThatWereToldWrongly(t *testing.T) {
 }
 
 // createDaemonSet is a script that creates a DaemonSet and waits for its pods.
-const agent = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": {
+const createDaemonSet = `echo '{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "agent"}, "spec": {
   "selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
   "spec": {"containers": [{"name": "a", "image": "a"}]}}}}' | kubectl apply -f -; sleep 10; `
 
 // These are regression cases in which the UI once made a false statement about a built-in scenario.
-func TestMomentsOfTheLibraryThatWereToldWrongly(t *testing.T) {
+func TestPastScreenErrorsInLibraryStayFixed(t *testing.T) {
 	for i, c := range []struct {
 		scenario  string
 		at        time.Duration
@@ -119,7 +119,7 @@ func TestMomentsOfTheLibraryThatWereToldWrongly(t *testing.T) {
 		require.NoError(t, err)
 		run, err := session.New(s, session.Options{Seed: 1})
 		require.NoError(t, err)
-		run.Advance(c.at, never)
+		run.Advance(c.at, neverStop)
 		top := cockpit.Summarize(run).Headline
 		assert.Regexp(t, c.sees, top, c.scenario)
 		if c.not != "" {
@@ -129,4 +129,4 @@ func TestMomentsOfTheLibraryThatWereToldWrongly(t *testing.T) {
 	}
 }
 
-func never() bool { return false }
+func neverStop() bool { return false }

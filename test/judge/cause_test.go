@@ -11,7 +11,7 @@ import (
 
 // checkCauses checks the causal claims in a parsed sentence. For example, "worker-1 is off: 2 pods down" is true only
 // if the pods are down because that machine is off.
-func (m *instant) blames() (wrong []string) {
+func (m *statement) checkCauses() (wrong []string) {
 	const most = 3 // every subset of the steps is simulated, so their number must be small
 	if len(m.scenario.Steps) > most {
 		return nil
@@ -22,8 +22,10 @@ func (m *instant) blames() (wrong []string) {
 		case part == ": " && faults == nil: // the text after the colon is a reason, not an effect
 			return nil
 		case strings.HasPrefix(part, " after ") && isOneOf(m.parts[0], effectClaims):
-			typed := func(with, without *judge) bool { return with.types(part) && !without.types(part) }
-			if m.types(part) && !m.matters(typed, m.parts[0]) {
+			typed := func(with, without *factChecker) bool {
+				return with.hasStepCommand(part) && !without.hasStepCommand(part)
+			}
+			if m.hasStepCommand(part) && !m.stepCausesEffect(typed, m.parts[0]) {
 				return []string{fmt.Sprintf("%q is not so%s", m.parts[0], part)}
 			}
 		case isOneOf(part, conditionClaims):
@@ -42,33 +44,35 @@ func (m *instant) blames() (wrong []string) {
 
 func isOneOf(part string, claims []claim) bool {
 	return slices.ContainsFunc(claims, func(c claim) bool {
-		return compiled("^(?:" + c.form + ")$").MatchString(part)
+		return compiled("^(?:" + c.pattern + ")$").MatchString(part)
 	})
 }
 
 // hasStepCommand reports whether the command in "after COMMAND." belongs to one of the scenario's steps.
-func (j *judge) types(after string) bool {
+func (j *factChecker) hasStepCommand(after string) bool {
 	return slices.ContainsFunc(j.scenario.Steps, func(s scenario.Step) bool { return after == " after "+s.Run+"." })
 }
 
 // causes reports whether one of the scenario's steps both introduces the fault and is responsible for the effect.
-func (m *instant) causes(fault, effect string) bool {
-	if m.variant(0).has(fault, m.at) > 0 { // the fault occurs without any step, as when a certificate expires
+func (m *statement) causes(fault, effect string) bool {
+	if m.variant(0).faultExtent(fault, m.at) > 0 { // the fault occurs without any step, as when a certificate expires
 		return true
 	}
-	return m.matters(func(with, without *judge) bool { return with.has(fault, m.at) > without.has(fault, m.at) }, effect)
+	return m.stepCausesEffect(func(with, without *factChecker) bool {
+		return with.faultExtent(fault, m.at) > without.faultExtent(fault, m.at)
+	}, effect)
 }
 
 // stepCausesEffect reports whether a step selected by isCandidate is responsible for an effect. It tests the step with
 // every subset of the other steps, because one of those may be enough to cause the same effect.
-func (m *instant) matters(meant func(with, without *judge) bool, effect string) bool {
+func (m *statement) stepCausesEffect(isCandidate func(with, without *factChecker) bool, effect string) bool {
 	for steps := 1<<len(m.scenario.Steps) - 1; steps > 0; steps-- {
 		for i := range m.scenario.Steps {
 			if steps&(1<<i) == 0 {
 				continue
 			}
 			with, without := m.variant(steps), m.variant(steps&^(1<<i))
-			if meant(with, without) && with.differs(without, effect, m.at) {
+			if isCandidate(with, without) && with.hasEffectUnlike(without, effect, m.at) {
 				return true
 			}
 		}
@@ -77,11 +81,11 @@ func (m *instant) matters(meant func(with, without *judge) bool, effect string) 
 }
 
 // faultExtent returns how far a fault applies at a time: 0 for none of its machines, 1 for some, and 2 for all.
-func (j *judge) has(fault string, at time.Duration) int {
-	switch m := (&instant{judge: j, at: at}); {
-	case m.read(fault, conditionClaims) == nil:
+func (j *factChecker) faultExtent(fault string, at time.Duration) int {
+	switch m := (&statement{factChecker: j, at: at}); {
+	case m.verify(fault, conditionClaims) == nil:
 		return 2
-	case m.holds != nil && m.holds(m.now()):
+	case m.condition != nil && m.condition(m.currentState()):
 		return 1
 	}
 	return 0
@@ -89,11 +93,11 @@ func (j *judge) has(fault string, at time.Duration) int {
 
 // hasEffectUnlike reports whether an effect is present at a time in this run but not in other. Intermittent effects
 // occur at different times in each run, so the surrounding seconds also count.
-func (j *judge) differs(other *judge, effect string, at time.Duration) bool {
+func (j *factChecker) hasEffectUnlike(other *factChecker, effect string, at time.Duration) bool {
 	const around, some = 30 * time.Second, 5
 	only := func(at time.Duration) bool {
-		return (&instant{judge: j, at: at}).read(effect, effectClaims) == nil &&
-			(&instant{judge: other, at: at}).read(effect, effectClaims) != nil
+		return (&statement{factChecker: j, at: at}).verify(effect, effectClaims) == nil &&
+			(&statement{factChecker: other, at: at}).verify(effect, effectClaims) != nil
 	}
 	seconds := 0
 	for t := max(at-around, 0); t <= at+around; t += time.Second {
@@ -105,7 +109,7 @@ func (j *judge) differs(other *judge, effect string, at time.Duration) bool {
 }
 
 // variant returns a factChecker for the same scenario with only the steps whose bits are set.
-func (j *judge) variant(steps int) *judge {
+func (j *factChecker) variant(steps int) *factChecker {
 	if steps == 1<<len(j.scenario.Steps)-1 {
 		return j
 	}
@@ -117,11 +121,11 @@ func (j *judge) variant(steps int) *judge {
 				s.Steps = append(s.Steps, step)
 			}
 		}
-		w, err := attend(&s, j.seed, j.end, 0, "")
+		w, err := recordReferenceRun(&s, j.seed, j.end, 0, "")
 		if err != nil {
 			panic(err) // unexpected: the scenario already ran with all steps
 		}
-		j.variants[steps] = &judge{scenario: &s, seed: j.seed, witness: w}
+		j.variants[steps] = &factChecker{scenario: &s, seed: j.seed, referenceRun: w}
 	}
 	return j.variants[steps]
 }

@@ -23,9 +23,9 @@ import (
 func init() { debug.SetGCPercent(400) }
 
 var (
-	trials = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
-	first  = flag.Int("first", 3, "the number of the first of them: it is its seed")
-	named  = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
+	trials        = flag.Int("trials", 0, "so many random scenarios are judged, each at several moments; 0: one")
+	firstSeed     = flag.Int("first", 3, "the number of the first of them: it is its seed")
+	scenarioNames = flag.String("scenarios", "node-failure,dead-webhook,disk-tail,expired-certificates,volume-six-minutes",
 		"those of the library that are judged; all: all of them")
 )
 
@@ -39,11 +39,11 @@ func TestTheScreenIsTrue(t *testing.T) {
 		trials = 1
 	}
 	found := &findings{}
-	for seed := *first; seed < *first+trials; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+trials; seed++ {
 		source, moments := randomScenario(rand.New(rand.NewPCG(uint64(seed), 0)))
-		j, err := newJudge(source, uint64(seed))
+		j, err := newFactChecker(source, uint64(seed))
 		require.NoError(t, err, "trial %d: %s", seed, source)
-		require.NoError(t, j.judge(moments, found), "trial %d: %s", seed, source)
+		require.NoError(t, j.checkMoments(moments, found), "trial %d: %s", seed, source)
 	}
 	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
 	if text := found.String(); text != "" {
@@ -56,17 +56,17 @@ func TestTheScreenIsTrue(t *testing.T) {
 // To check all of them: KSIM_TESTS=all go test ./test/judge -run Library -scenarios all -timeout 2h
 func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 	thorough.Skip(t)
-	names := strings.Split(*named, ",")
-	if *named == "all" {
+	names := strings.Split(*scenarioNames, ",")
+	if *scenarioNames == "all" {
 		names = scenario.Builtins()
 	}
 	found := &findings{}
 	for i, name := range names {
 		source, err := scenario.Builtin(name)
 		require.NoError(t, err)
-		j, err := newJudge(string(source.Data), 1)
+		j, err := newFactChecker(string(source.Data), 1)
 		require.NoError(t, err)
-		r, length := rand.New(rand.NewPCG(uint64(i), uint64(*first))), 10*time.Minute
+		r, length := rand.New(rand.NewPCG(uint64(i), uint64(*firstSeed))), 10*time.Minute
 		if j.scenario.Duration != nil {
 			length = *j.scenario.Duration
 		}
@@ -76,7 +76,7 @@ func TestTheScreenIsTrueInTheLibrary(t *testing.T) {
 			moments = append(moments, at.Round(time.Millisecond))
 		}
 		slices.Sort(moments)
-		require.NoError(t, j.judge(moments, found), name)
+		require.NoError(t, j.checkMoments(moments, found), name)
 	}
 	t.Logf("%d sentences at %d moments", found.sentences, found.moments)
 	if text := found.String(); text != "" {
@@ -119,34 +119,34 @@ func (f *findings) String() string {
 }
 
 // factChecker compares what the cockpit says about a scenario with a reference run.
-type judge struct {
+type factChecker struct {
 	scenario *scenario.Scenario
 	source   string
 	seed     uint64
-	*witness
-	variants map[int]*judge // checkers for subsets of the scenario's steps, keyed by a bit mask
+	*referenceRun
+	variants map[int]*factChecker // checkers for subsets of the scenario's steps, keyed by a bit mask
 }
 
-func newJudge(source string, seed uint64) (*judge, error) {
+func newFactChecker(source string, seed uint64) (*factChecker, error) {
 	s, err := scenario.Parse(scenario.Source{Name: "judged.yaml", Data: []byte(source)})
-	return &judge{scenario: s, source: source, seed: seed, variants: map[int]*judge{}}, err
+	return &factChecker{scenario: s, source: source, seed: seed, variants: map[int]*factChecker{}}, err
 }
 
 // horizon is how far after a moment its statements are checked. It equals the cockpit's lookahead.
 const horizon = 30 * time.Minute
 
 // checkMoments checks the screen at each of the given times.
-func (j *judge) judge(moments []time.Duration, found *findings) error {
+func (j *factChecker) checkMoments(moments []time.Duration, found *findings) error {
 	s, err := session.New(j.scenario, session.Options{Seed: j.seed})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if j.witness, err = attend(j.scenario, j.seed, moments[len(moments)-1]+horizon+time.Minute, 0, ""); err != nil {
+	if j.referenceRun, err = recordReferenceRun(j.scenario, j.seed, moments[len(moments)-1]+horizon+time.Minute, 0, ""); err != nil {
 		return err
 	}
 	for _, at := range moments {
-		s.Advance(at, never)
+		s.Advance(at, neverStop)
 		found.moments++
 		j.check(cockpit.Summarize(s), at, found)
 	}
@@ -154,27 +154,27 @@ func (j *judge) judge(moments []time.Duration, found *findings) error {
 }
 
 // check checks all sentences on one screen.
-func (j *judge) check(s *cockpit.Summary, at time.Duration, found *findings) {
-	said := func(sentence string, m *instant, claims []claim) {
+func (j *factChecker) check(s *cockpit.Summary, at time.Duration, found *findings) {
+	said := func(sentence string, m *statement, claims []claim) {
 		found.sentences++
-		m.judge = j
-		for _, wrong := range append(m.read(sentence, claims), m.blames()...) {
+		m.factChecker = j
+		for _, wrong := range append(m.verify(sentence, claims), m.checkCauses()...) {
 			found.add(kindOf(wrong), fmt.Sprintf("%s, seed %d at %s: %s\n      %s %s\n      %s", j.scenario.Name, j.seed,
-				scenario.Clock(at), wrong, sentence, scenario.Clock(max(m.then, m.at)), stepsOf(j.scenario)))
+				scenario.FormatClock(at), wrong, sentence, scenario.FormatClock(max(m.eventTime, m.at)), stepsOf(j.scenario)))
 		}
 	}
-	top := &instant{at: at}
+	top := &statement{at: at}
 	if s.Advice != nil {
 		top.advice = s.Advice.Command
 	}
 	said(s.Headline, top, headlineClaims)
 	for _, line := range s.Next {
 		if line.In != nil {
-			said(line.What, &instant{at: at, then: at + time.Duration(*line.In)}, nextClaims)
+			said(line.What, &statement{at: at, eventTime: at + time.Duration(*line.In)}, nextClaims)
 			continue
 		}
 		_, what, _ := strings.Cut(line.What, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
-		said(what+".", &instant{at: at + time.Duration(s.Played)}, headlineClaims)
+		said(what+".", &statement{at: at + time.Duration(s.ForecastLength)}, headlineClaims)
 	}
 }
 
@@ -182,7 +182,7 @@ func stepsOf(s *scenario.Scenario) string {
 	var all []string
 	for _, step := range s.Steps {
 		if step.At != nil {
-			all = append(all, scenario.Clock(*step.At)+" $ "+step.Run)
+			all = append(all, scenario.FormatClock(*step.At)+" $ "+step.Run)
 		}
 	}
 	return strings.Join(all, "   ")
@@ -198,27 +198,27 @@ func kindOf(wrong string) string {
 
 // claim pairs a pattern for part of a sentence with a function that checks whether it is true.
 type claim struct {
-	form  string // a regular expression that matches the sentence part
-	check func(m *instant, words []string) (wrong string)
+	pattern string // a regular expression that matches the sentence part
+	check   func(m *statement, words []string) (wrong string)
 }
 
 // statement is a sentence being checked: when it was shown, and what it has asserted so far.
-type instant struct {
-	*judge
-	at     time.Duration
-	then   time.Duration // the time of the predicted event; 0 if the sentence describes the present
-	holds  func(*state) bool
-	over   func() (at time.Duration, ends bool)
-	advice string   // the advised command that the sentence refers to
-	parts  []string // the sentence parts parsed so far
+type statement struct {
+	*factChecker
+	at        time.Duration
+	eventTime time.Duration // the time of the predicted event; 0 if the sentence describes the present
+	condition func(*clusterState) bool
+	endTime   func() (at time.Duration, ends bool)
+	advice    string   // the advised command that the sentence refers to
+	parts     []string // the sentence parts parsed so far
 }
 
 // verify parses a sentence into claims, checks each one, and returns the errors.
-func (m *instant) read(sentence string, claims []claim) (wrong []string) {
+func (m *statement) verify(sentence string, claims []claim) (wrong []string) {
 	for rest := strings.ReplaceAll(sentence, "\u00a0", " "); rest != ""; {
 		var form *regexp.Regexp
 		i := slices.IndexFunc(claims, func(c claim) bool {
-			form = compiled("^(?:" + c.form + ")")
+			form = compiled("^(?:" + c.pattern + ")")
 			return form.MatchString(rest)
 		})
 		if i < 0 {

@@ -27,7 +27,7 @@ const webYAML = `
     spec: {selector: {app: web}, ports: [{port: 80}]}`
 
 // optionalWorkloads are manifests that only some trials include.
-var others = []string{`
+var optionalWorkloads = []string{`
   - |
     apiVersion: apps/v1
     kind: StatefulSet
@@ -60,7 +60,7 @@ var others = []string{`
     spec: {minAvailable: 3, selector: {matchLabels: {app: web}}}`,
 }
 
-var clusters = []string{
+var clusterSpecs = []string{
 	"{controlPlanes: 3, workers: 3, zones: [a, b, c]}", "{controlPlanes: 3, workers: 3, zones: [a, b, c]}",
 	"{controlPlanes: 1, workers: 2}", "{controlPlanes: 3, workers: 4}",
 	"{controlPlanes: 2, workers: 2}", "{controlPlanes: 3, workers: 2, install: systemd}",
@@ -68,7 +68,7 @@ var clusters = []string{
 
 // faultCommands are the command templates from which trials are built. CP, WORKER and ANY stand for machines, COMPONENT
 // for a control plane component, and TIME for a duration.
-var mishaps = []string{
+var faultCommands = []string{
 	"fault crash WORKER", "fault crash WORKER", "fault crash CP", "fault crash ANY ANY", "fault crash zone/b",
 	"fault reboot ANY --for TIME", "fault start role/worker role/control-plane",
 	"fault kill COMPONENT@CP", "fault kill kubelet@ANY", "fault kill containerd@ANY", "fault kill pod/POD",
@@ -93,11 +93,11 @@ var mishaps = []string{
 // just after the last command.
 func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 	pick := func(from []string) string { return from[r.IntN(len(from))] }
-	cluster := pick(clusters)
+	cluster := pick(clusterSpecs)
 	controlPlanes, workers := 3, 3
 	fmt.Sscanf(cluster, "{controlPlanes: %d, workers: %d", &controlPlanes, &workers)
 	var more []string
-	for _, other := range others {
+	for _, other := range optionalWorkloads {
 		if r.IntN(4) == 0 {
 			more = append(more, other)
 		}
@@ -111,7 +111,7 @@ func randomScenario(r *rand.Rand) (source string, moments []time.Duration) {
 			at += []time.Duration{time.Second, 10 * time.Second, time.Minute, 4 * time.Minute}[r.IntN(4)]
 			at += time.Duration(r.IntN(1000)) * time.Millisecond
 		}
-		words := strings.Fields(pick(mishaps))
+		words := strings.Fields(pick(faultCommands))
 		for i := range words {
 			for _, s := range []struct{ mark, text string }{
 				{"ANY", pick([]string{one("cp", controlPlanes), one("worker", workers)})},

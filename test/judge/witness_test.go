@@ -22,31 +22,31 @@ import (
 
 // referenceRun is a second run with the same scenario and seed as the one that the cockpit shows. It records the true
 // cluster state after each event, independently of reports and screens.
-type witness struct {
-	run     *runner.Run
-	seen    truth.Changes
-	states  []*state // the recorded states in chronological order
-	traffic []runner.TrafficResult
-	end     time.Duration
+type referenceRun struct {
+	run         *runner.ScenarioRun
+	lastChanges truth.Changes
+	states      []*clusterState // the recorded states in chronological order
+	traffic     []runner.TrafficResult
+	end         time.Duration
 }
 
 // clusterState is the true state of a cluster from a given time until the next recorded state.
-type state struct {
+type clusterState struct {
 	since    time.Duration
 	machines map[string]truth.Machine
 	etcd     truth.Etcd
 	leaders  map[string][]string
-	api      map[string]bool // whether the API server on each machine is ready
+	apiReady map[string]bool // whether the API server on each machine is ready
 	objects  map[string][]api.Object
 }
 
 // recordedResources lists the resources whose objects are stored in each clusterState.
-var watched = []*api.Resource{api.Pods, api.Nodes, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
+var recordedResources = []*api.Resource{api.Pods, api.Nodes, api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets,
 	api.PodDisruptionBudgets}
 
 // recordReferenceRun runs a scenario until the given time. If command is not empty, it is typed at time at.
-func attend(s *scenario.Scenario, seed uint64, until, at time.Duration, command string) (*witness, error) {
-	r, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{Seed: &seed, Quiet: true})
+func recordReferenceRun(s *scenario.Scenario, seed uint64, until, at time.Duration, command string) (*referenceRun, error) {
+	r, err := runner.NewRun(s.Sandbox(scenario.MaxDuration), runner.Options{Seed: &seed, OmitEvents: true})
 	if err != nil {
 		return nil, err
 	}
@@ -54,36 +54,36 @@ func attend(s *scenario.Scenario, seed uint64, until, at time.Duration, command 
 	if err := r.Prepare(); err != nil {
 		return nil, err
 	}
-	w := &witness{run: r, end: until}
-	w.look()
-	r.Watch = func(sim.Time) { w.look() }
+	w := &referenceRun{run: r, end: until}
+	w.recordState()
+	r.AfterEvent = func(sim.Time) { w.recordState() }
 	if command != "" {
-		if err := r.PlayUntil(at); err != nil {
+		if err := r.RunUntilPrompt(at); err != nil {
 			return nil, err
 		}
-		r.Type(command)
+		r.TypeCommand(command)
 	}
-	if err := r.Reach(until); err != nil {
+	if err := r.RunUntil(until); err != nil {
 		return nil, err
 	}
-	w.traffic = r.SoFar().Traffic
+	w.traffic = r.PartialResult().Traffic
 	return w, nil
 }
 
 // recordState appends a new state if anything has changed.
-func (w *witness) look() {
+func (w *referenceRun) recordState() {
 	world := w.run.Cluster.World()
 	changes := world.Changes()
-	if w.states != nil && changes.Total == w.seen.Total {
+	if w.states != nil && changes.Total == w.lastChanges.Total {
 		return
 	}
 	first := w.states == nil
-	now := state{}
+	now := clusterState{}
 	if !first {
 		now = *w.states[len(w.states)-1]
 	}
 	fresh := func(inputs ...truth.Input) bool {
-		return first || slices.ContainsFunc(inputs, func(i truth.Input) bool { return changes.Of[i] != w.seen.Of[i] })
+		return first || slices.ContainsFunc(inputs, func(i truth.Input) bool { return changes.ByInput[i] != w.lastChanges.ByInput[i] })
 	}
 	changed := false
 	if fresh(truth.Machines, truth.Power, truth.Faults) {
@@ -105,12 +105,12 @@ func (w *witness) look() {
 		}
 	}
 	if fresh(truth.APIReadyState) {
-		changed, now.api = true, map[string]bool{}
+		changed, now.apiReady = true, map[string]bool{}
 		for _, r := range world.APIReady() {
-			now.api[r.Machine] = r.Ready
+			now.apiReady[r.Machine] = r.Ready
 		}
 	}
-	for _, res := range watched {
+	for _, res := range recordedResources {
 		if fresh(truth.InputOf(res.Plural)) {
 			objects := map[string][]api.Object{}
 			for plural, list := range now.objects { // any order: the entries are copied into another map
@@ -120,7 +120,7 @@ func (w *witness) look() {
 			changed, now.objects = true, objects
 		}
 	}
-	w.seen = *changes
+	w.lastChanges = *changes
 	if now.since = w.run.Now(); changed {
 		w.states = append(w.states, &now)
 	}
@@ -129,7 +129,7 @@ func (w *witness) look() {
 // etcdText summarizes the relevant parts of etcd's state for comparison, ignoring log progress.
 func etcdText(e *truth.Etcd) string {
 	var b strings.Builder
-	fmt.Fprint(&b, e.Leader, e.Quorum, e.ClusterID, e.Forgotten)
+	fmt.Fprint(&b, e.Leader, e.Quorum, e.ClusterID, e.LostWrites)
 	for _, m := range e.Members {
 		fmt.Fprint(&b, " ", m.Name, m.Machine, m.Up, m.Connected, m.Role, m.Alarm)
 	}
@@ -137,14 +137,14 @@ func etcdText(e *truth.Etcd) string {
 }
 
 // at returns the cluster state at time t.
-func (w *witness) at(t time.Duration) *state {
+func (w *referenceRun) at(t time.Duration) *clusterState {
 	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > t })
 	return w.states[max(i-1, 0)]
 }
 
 // firstTime returns the first time at or after from when a condition holds. It returns false if the condition never
 // holds before the run ends.
-func (w *witness) first(from time.Duration, holds func(*state) bool) (time.Duration, bool) {
+func (w *referenceRun) firstTime(from time.Duration, holds func(*clusterState) bool) (time.Duration, bool) {
 	i := sort.Search(len(w.states), func(i int) bool { return w.states[i].since > from })
 	for i = max(i-1, 0); i < len(w.states); i++ {
 		if holds(w.states[i]) {
@@ -155,17 +155,17 @@ func (w *witness) first(from time.Duration, holds func(*state) bool) (time.Durat
 }
 
 // holdsThroughout reports whether a condition holds for the whole interval from from to to.
-func (w *witness) always(from, to time.Duration, holds func(*state) bool) bool {
-	at, fails := w.first(from, func(s *state) bool { return !holds(s) })
+func (w *referenceRun) holdsThroughout(from, to time.Duration, holds func(*clusterState) bool) bool {
+	at, fails := w.firstTime(from, func(s *clusterState) bool { return !holds(s) })
 	return !fails || at > to
 }
 
 // requests returns how many of a probe's requests were sent and how many failed in an interval. Only requests during
 // outages are counted.
-func (w *witness) requests(probe string, from, to time.Duration) (sent, failed int) {
+func (w *referenceRun) requests(probe string, from, to time.Duration) (sent, failed int) {
 	for i := range w.traffic {
-		for _, s := range w.traffic[i].Spells {
-			for j, second := range s.Seconds {
+		for _, s := range w.traffic[i].Outages {
+			for j, second := range s.PerSecond {
 				at := s.From + time.Duration(j)*time.Second
 				if w.traffic[i].Name == probe && at+time.Second > from && at < to {
 					sent, failed = sent+int(second.Sent), failed+int(second.Failed)
@@ -177,16 +177,16 @@ func (w *witness) requests(probe string, from, to time.Duration) (sent, failed i
 }
 
 // isFailing reports whether a probe's requests are failing, and have failed long enough for users to notice.
-func (w *witness) failing(probe string, at time.Duration) bool {
+func (w *referenceRun) isFailing(probe string, at time.Duration) bool {
 	return slices.ContainsFunc(w.traffic, func(t runner.TrafficResult) bool {
-		return t.Name == probe && slices.ContainsFunc(t.Spells, func(s runner.Spell) bool {
-			return s.From < at-time.Second && s.To > at && s.Fails(at)
+		return t.Name == probe && slices.ContainsFunc(t.Outages, func(s runner.Outage) bool {
+			return s.From < at-time.Second && s.To > at && s.IsFailingAt(at)
 		})
 	})
 }
 
 // node returns the named Node as stored in etcd, or nil if there is none.
-func (s *state) node(name string) *corev1.Node {
+func (s *clusterState) node(name string) *corev1.Node {
 	for _, o := range s.objects["nodes"] {
 		if o.GetName() == name {
 			return o.(*corev1.Node)
@@ -196,7 +196,7 @@ func (s *state) node(name string) *corev1.Node {
 }
 
 // readyStatus returns the status of a Node's Ready condition, or "" if the condition or the Node does not exist.
-func (s *state) ready(node string) string {
+func (s *clusterState) readyStatus(node string) string {
 	if n := s.node(node); n != nil {
 		for _, c := range n.Status.Conditions {
 			if c.Type == corev1.NodeReady {
@@ -208,7 +208,7 @@ func (s *state) ready(node string) string {
 }
 
 // pods returns the pods outside kube-system.
-func (s *state) pods() []*corev1.Pod {
+func (s *clusterState) pods() []*corev1.Pod {
 	var all []*corev1.Pod
 	for _, o := range s.objects["pods"] {
 		if o.GetNamespace() != "kube-system" {
@@ -219,7 +219,7 @@ func (s *state) pods() []*corev1.Pod {
 }
 
 // isPodRunning reports whether all of a pod's containers are actually running on a machine that is up.
-func (s *state) runs(pod *corev1.Pod) bool {
+func (s *clusterState) isPodRunning(pod *corev1.Pod) bool {
 	m := s.machines[pod.Spec.NodeName]
 	running := 0
 	for _, c := range m.Containers {
@@ -239,14 +239,14 @@ func isReady(pod *corev1.Pod) bool {
 
 // isServing reports whether a pod can actually serve requests: it is running, its kubelet last reported it as ready,
 // and its machine is reachable.
-func (s *state) serves(pod *corev1.Pod) bool {
+func (s *clusterState) isServing(pod *corev1.Pod) bool {
 	node := pod.Spec.NodeName
-	return s.runs(pod) && (isReady(pod) || s.ready(node) == "Unknown") && !s.has(node, "cut off from every") &&
-		!s.has(node, "stands still")
+	return s.isPodRunning(pod) && (isReady(pod) || s.readyStatus(node) == "Unknown") && !s.hasFault(node, "cut off from every") &&
+		!s.hasFault(node, "stands still")
 }
 
 // missingPods lists the workloads that have fewer working pods than desired, and standalone pods that do not work.
-func (s *state) missing(works func(*corev1.Pod) bool) []string {
+func (s *clusterState) missingPods(works func(*corev1.Pod) bool) []string {
 	serving, there, pods := map[string]int{}, map[string]int{}, s.pods()
 	var all []string
 	for _, p := range pods {
@@ -265,7 +265,7 @@ func (s *state) missing(works func(*corev1.Pod) bool) []string {
 	}
 	for _, plural := range []string{"deployments", "statefulsets", "daemonsets"} {
 		for _, o := range s.objects[plural] {
-			wanted := wantedBy(o)
+			wanted := desiredReplicas(o)
 			if plural == "daemonsets" { // a DaemonSet's status does not count pods on lost nodes
 				wanted = max(wanted, there[o.GetName()])
 			}
@@ -277,7 +277,7 @@ func (s *state) missing(works func(*corev1.Pod) bool) []string {
 	return all
 }
 
-func wantedBy(workload api.Object) int {
+func desiredReplicas(workload api.Object) int {
 	switch o := workload.(type) {
 	case *appsv1.Deployment:
 		return int(*o.Spec.Replicas)
@@ -290,7 +290,7 @@ func wantedBy(workload api.Object) int {
 }
 
 // workloadOf returns the name of the workload that owns a pod, or "" if there is none.
-func (s *state) workloadOf(p *corev1.Pod) string {
+func (s *clusterState) workloadOf(p *corev1.Pod) string {
 	if len(p.OwnerReferences) == 0 {
 		return ""
 	}
@@ -304,7 +304,7 @@ func (s *state) workloadOf(p *corev1.Pod) string {
 }
 
 // hasFault reports whether a machine has a fault whose label has the given prefix.
-func (s *state) has(machine, fault string) bool {
+func (s *clusterState) hasFault(machine, fault string) bool {
 	fault = strings.NewReplacer("paused machine", "stands still").Replace(fault)
 	return slices.ContainsFunc(s.machines[machine].Faults, func(f hardware.Fault) bool {
 		return strings.HasPrefix(story.FaultLabel(f), fault)
@@ -312,32 +312,32 @@ func (s *state) has(machine, fault string) bool {
 }
 
 // isUnhealthy reports whether a node is not Ready, or its machine is off or has a fault.
-func (s *state) troubled(node string) bool {
+func (s *clusterState) isUnhealthy(node string) bool {
 	m := s.machines[node]
-	return node != "" && (!m.Up || len(m.Faults) > 0 || s.ready(node) != "True")
+	return node != "" && (!m.Up || len(m.Faults) > 0 || s.readyStatus(node) != "True")
 }
 
 // acceptsWrites reports whether the Kubernetes API accepts writes.
-func (s *state) works() bool {
-	return s.etcd.Quorum && s.etcd.Leader != "" && slices.Contains(slices.Collect(maps.Values(s.api)), true)
+func (s *clusterState) acceptsWrites() bool {
+	return s.etcd.Quorum && s.etcd.Leader != "" && slices.Contains(slices.Collect(maps.Values(s.apiReady)), true)
 }
 
 // hasSlowEtcd reports whether etcd may be slow enough for single requests, such as load balancer health checks and
 // Lease renewals, to fail although everything is ready.
-func (s *state) slow() bool {
-	return slices.ContainsFunc(s.etcd.Members, func(m truth.Member) bool { return s.has(m.Machine, "slow disk") })
+func (s *clusterState) hasSlowEtcd() bool {
+	return slices.ContainsFunc(s.etcd.Members, func(m truth.Member) bool { return s.hasFault(m.Machine, "slow disk") })
 }
 
 // hasLeader reports whether a component has an active leader on a working machine.
-func (s *state) led(component string) bool {
+func (s *clusterState) hasLeader(component string) bool {
 	return slices.ContainsFunc(s.leaders[component], func(name string) bool {
-		return s.machines[name].Up && !s.has(name, "stands still") && !s.has(name, "paused "+component) &&
-			!s.has(name, "cut off from every")
+		return s.machines[name].Up && !s.hasFault(name, "stands still") && !s.hasFault(name, "paused "+component) &&
+			!s.hasFault(name, "cut off from every")
 	})
 }
 
 // podsNamed returns the pods that match a name, which may be abbreviated as in web-..nn7g9.
-func (s *state) named(name string) []*corev1.Pod {
+func (s *clusterState) podsNamed(name string) []*corev1.Pod {
 	begin, end, short := strings.Cut(name, "..")
 	return slices.DeleteFunc(s.pods(), func(p *corev1.Pod) bool {
 		return p.Name != name && !(short && strings.HasPrefix(p.Name, begin) && strings.HasSuffix(p.Name, end))
@@ -345,17 +345,17 @@ func (s *state) named(name string) []*corev1.Pod {
 }
 
 // isRunning reports whether a process, such as "scheduler on cp-2", or all containers of a pod are running.
-func (s *state) running(name string) bool {
+func (s *clusterState) isRunning(name string) bool {
 	if process, machine, ok := strings.Cut(name, " on "); ok {
 		return slices.ContainsFunc(s.machines[machine].Processes, func(p string) bool {
 			return p == process || p == componentOf(process)
 		})
 	}
-	return slices.ContainsFunc(s.named(name), s.runs)
+	return slices.ContainsFunc(s.podsNamed(name), s.isPodRunning)
 }
 
 // member returns the etcd member on a machine.
-func (s *state) member(machine string) truth.Member {
+func (s *clusterState) member(machine string) truth.Member {
 	for _, m := range s.etcd.Members {
 		if m.Machine == machine || m.Name == machine {
 			return m
@@ -365,10 +365,10 @@ func (s *state) member(machine string) truth.Member {
 }
 
 // voters returns the number of running voting etcd members, and the total number of voting members.
-func (s *state) voters() (up, all int) {
+func (s *clusterState) voters() (up, all int) {
 	for _, m := range s.etcd.Members {
 		if m.Role != "learner" {
-			if all++; m.Up && !s.has(m.Machine, "stands still") && !s.has(m.Machine, "paused etcd") {
+			if all++; m.Up && !s.hasFault(m.Machine, "stands still") && !s.hasFault(m.Machine, "paused etcd") {
 				up++
 			}
 		}
@@ -377,7 +377,7 @@ func (s *state) voters() (up, all int) {
 }
 
 // connectedMembers returns the number of working etcd members.
-func (s *state) connected() (n int) {
+func (s *clusterState) connectedMembers() (n int) {
 	for _, m := range s.etcd.Members {
 		if m.Connected {
 			n++
@@ -387,9 +387,9 @@ func (s *state) connected() (n int) {
 }
 
 // problemsAt lists the cluster's problems at a given time.
-func (j *judge) troubles(at time.Duration) []string {
-	s := j.witness.at(at)
-	all := s.missing(s.serves)
+func (j *factChecker) problemsAt(at time.Duration) []string {
+	s := j.referenceRun.at(at)
+	all := s.missingPods(s.isServing)
 	for name, m := range s.machines { // any order: the result is sorted below
 		if !m.Up {
 			all = append(all, name+" is off")
@@ -402,7 +402,7 @@ func (j *judge) troubles(at time.Duration) []string {
 				all = append(all, name+": no "+process)
 			}
 		}
-		if s.node(name) != nil && s.ready(name) != "True" {
+		if s.node(name) != nil && s.readyStatus(name) != "True" {
 			all = append(all, name+" is NotReady")
 		}
 	}
@@ -411,18 +411,18 @@ func (j *judge) troubles(at time.Duration) []string {
 			all = append(all, "etcd on "+m.Machine+" does not work")
 		}
 	}
-	for machine, ready := range s.api { // any order: the result is sorted below
+	for machine, ready := range s.apiReady { // any order: the result is sorted below
 		if !ready {
 			all = append(all, "the API server on "+machine+" is not ready")
 		}
 	}
 	for component := range s.leaders { // any order: the result is sorted below
-		if !s.led(component) {
+		if !s.hasLeader(component) {
 			all = append(all, "no "+component+" leads")
 		}
 	}
 	for _, t := range j.traffic {
-		if j.failing(t.Name, at) {
+		if j.isFailing(t.Name, at) {
 			all = append(all, "requests of "+t.Name+" fail")
 		}
 	}

@@ -20,31 +20,31 @@ func compiled(pattern string) *regexp.Regexp {
 	return patterns[pattern]
 }
 
-func wrongIf(wrong bool, text string) string {
+func errorIf(wrong bool, text string) string {
 	if wrong {
 		return text
 	}
 	return ""
 }
 
-func differs(what string, is int, said string) string {
-	return wrongIf(strconv.Itoa(is) != said, fmt.Sprintf("%d %s", is, what))
+func checkCount(what string, is int, said string) string {
+	return errorIf(strconv.Itoa(is) != said, fmt.Sprintf("%d %s", is, what))
 }
 
 // parseClock parses a time as the UI shows it.
-func clockOf(text string) time.Duration {
-	t, _ := scenario.ReadClock(text)
+func parseClock(text string) time.Duration {
+	t, _ := scenario.ParseClock(text)
 	return t
 }
 
 // withinASecond reports whether the actual time matches the time shown, which is in whole seconds.
-func near(shown, is time.Duration) bool { return (shown - is).Abs() <= time.Second }
+func withinASecond(shown, is time.Duration) bool { return (shown - is).Abs() <= time.Second }
 
-func when(at time.Duration, ok bool) string {
+func formatTimeOrNever(at time.Duration, ok bool) string {
 	if !ok {
 		return "never"
 	}
-	return "at " + scenario.Clock(at)
+	return "at " + scenario.FormatClock(at)
 }
 
 // componentOf maps a display name to a program name, such as scheduler to kube-scheduler.

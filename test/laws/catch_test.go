@@ -15,7 +15,7 @@ import (
 
 // TestRulesCatchViolations gives each rule a violation and a similar valid snippet, and checks that only the violation
 // is reported.
-func TestLawsCatchViolations(t *testing.T) {
+func TestRulesCatchViolations(t *testing.T) {
 	caught := map[string]bool{}
 	for _, c := range []struct {
 		law, path, sin, virtue string
@@ -56,22 +56,22 @@ func TestLawsCatchViolations(t *testing.T) {
 	} {
 		caught[c.law] = true
 		t.Run(c.law, func(t *testing.T) {
-			assert.NotEmpty(t, judge(t, c.law, c.path, c.sin), "the sin was not found: %s", c.sin)
-			assert.Empty(t, judge(t, c.law, c.path, c.virtue), "the virtue was taken for a sin: %s", c.virtue)
+			assert.NotEmpty(t, applyRule(t, c.law, c.path, c.sin), "the sin was not found: %s", c.sin)
+			assert.Empty(t, applyRule(t, c.law, c.path, c.virtue), "the virtue was taken for a sin: %s", c.virtue)
 		})
 	}
-	for _, l := range laws {
+	for _, l := range sourceRules {
 		assert.True(t, caught[l.name], "no example of what %s catches", l.name)
 	}
 }
 
 // TestRulesApplyOnlyInTheirScope checks that the command line may use wall-clock time but the simulation may not, and
 // that tests may use goroutines.
-func TestLawsHoldWhereTheyShould(t *testing.T) {
+func TestRulesApplyOnlyInTheirScope(t *testing.T) {
 	clock := `import "time"; var _ = time.Now()`
-	assert.NotEmpty(t, judge(t, "virtual-time", "internal/scenario/a.go", clock))
-	assert.Empty(t, judge(t, "virtual-time", "cmd/ksim/a.go", clock))
-	assert.Empty(t, judge(t, "no-concurrency", "sim/a_test.go", `func f() { go f() }`))
+	assert.NotEmpty(t, applyRule(t, "virtual-time", "internal/scenario/a.go", clock))
+	assert.Empty(t, applyRule(t, "virtual-time", "cmd/ksim/a.go", clock))
+	assert.Empty(t, applyRule(t, "no-concurrency", "sim/a_test.go", `func f() { go f() }`))
 }
 
 // TestExceptionsAreRatchets checks that an exception covers only what it names, and only up to its limit.
@@ -80,27 +80,27 @@ func TestExceptionsAreRatchets(t *testing.T) {
 	defer func() { exceptions = before }()
 	exceptions = []exception{{"sim/a.go", "line-length", "", 510, "a table"}}
 	used := map[int]bool{}
-	assert.False(t, excused("sim/b.go", "line-length", finding{size: 505}, used))
+	assert.False(t, isExcused("sim/b.go", "line-length", finding{size: 505}, used))
 	assert.Empty(t, used)
-	assert.True(t, excused("sim/a.go", "line-length", finding{size: 510}, used))
-	assert.False(t, excused("sim/a.go", "line-length", finding{size: 511}, used))
+	assert.True(t, isExcused("sim/a.go", "line-length", finding{size: 510}, used))
+	assert.False(t, isExcused("sim/a.go", "line-length", finding{size: 511}, used))
 	assert.Len(t, used, 1)
 }
 
 // TestExceptionsNameRulesAndReasons checks that every exception has a reason and refers to an existing rule.
-func TestExceptionsNameLawsAndReasons(t *testing.T) {
+func TestExceptionsNameRulesAndReasons(t *testing.T) {
 	seen := map[string]bool{}
-	for _, l := range laws {
+	for _, l := range sourceRules {
 		seen[l.name] = true
 	}
 	for _, e := range exceptions {
-		assert.NotEmpty(t, e.reason, "%s of %s", e.law, e.path)
-		assert.True(t, seen[e.law], "no law is called %s", e.law)
+		assert.NotEmpty(t, e.reason, "%s of %s", e.rule, e.path)
+		assert.True(t, seen[e.rule], "no law is called %s", e.rule)
 	}
 }
 
 // applyRule applies one rule to a file that consists of the given declarations.
-func judge(t *testing.T, name, path, declarations string) []finding {
+func applyRule(t *testing.T, name, path, declarations string) []finding {
 	t.Helper()
 	text := "package a\n" + declarations + "\n"
 	fset := token.NewFileSet()
@@ -109,8 +109,8 @@ func judge(t *testing.T, name, path, declarations string) []finding {
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}}
 	config := types.Config{Importer: noImports{}, Error: func(error) {}}
 	_, _ = config.Check("a", fset, []*ast.File{file}, info) // type errors are expected, because imports are deliberately not resolved
-	s := &source{path: path, fset: fset, file: file, info: info, lines: strings.Split(text, "\n")}
-	for _, l := range laws {
+	s := &sourceFile{path: path, fset: fset, file: file, info: info, lines: strings.Split(text, "\n")}
+	for _, l := range sourceRules {
 		if l.name == name {
 			return s.findings(l)
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-func checkImports(s *source) (found []finding) {
+func checkImports(s *sourceFile) (found []finding) {
 	dir := filepath.ToSlash(filepath.Dir(s.path))
 	for _, spec := range s.file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
@@ -32,7 +32,7 @@ func checkImports(s *source) (found []finding) {
 				found = append(found, finding{s.line(spec), 0, dir + " must not know " + inner + ": imports point down"})
 			}
 		}
-		for _, rule := range apart {
+		for _, rule := range forbiddenImports {
 			below := rule[0] == "" || dir == rule[0] || strings.HasPrefix(dir, rule[0]+"/")
 			if below && (inner == rule[1] || strings.HasPrefix(inner, rule[1]+"/") || strings.HasPrefix(path, rule[1])) {
 				found = append(found, finding{s.line(spec), 0, dir + " must not know " + path + ": " + rule[2]})
@@ -72,7 +72,7 @@ var bannedCalls = map[string]string{
 	"path/filepath.Abs": "no host files", "path/filepath.EvalSymlinks": "no host files",
 }
 
-func checkBannedCalls(s *source) (found []finding) {
+func checkBannedCalls(s *sourceFile) (found []finding) {
 	for _, spec := range s.file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
 		if instead, banned := bannedImports[path]; banned {
@@ -98,7 +98,7 @@ func checkBannedCalls(s *source) (found []finding) {
 	return found
 }
 
-func checkConcurrency(s *source) (found []finding) {
+func checkConcurrency(s *sourceFile) (found []finding) {
 	add := func(n ast.Node, what string) {
 		found = append(found, finding{s.line(n), 0, what + " is banned here: use Scope.Go, sim.Future, sim.Queue"})
 	}
@@ -119,7 +119,7 @@ func checkConcurrency(s *source) (found []finding) {
 }
 
 // checkMessages finds code that searches, splits or parses a trace event's Message instead of using its typed fields.
-func checkMessages(s *source) (found []finding) {
+func checkMessages(s *sourceFile) (found []finding) {
 	ast.Inspect(s.file, func(n ast.Node) bool {
 		call, ok := n.(*ast.CallExpr)
 		if !ok {
@@ -145,7 +145,7 @@ func checkMessages(s *source) (found []finding) {
 }
 
 // checkPackageState finds writes to package-level variables. Read-only tables are allowed, but mutable state is not.
-func checkPackageState(s *source) (found []finding) {
+func checkPackageState(s *sourceFile) (found []finding) {
 	written := func(e ast.Expr, how string) {
 		if v := s.packageVariable(e); v != "" {
 			found = append(found, finding{s.line(e), 0,
@@ -176,7 +176,7 @@ func checkPackageState(s *source) (found []finding) {
 }
 
 // packageVariable returns the name of the package-level variable that an expression refers to or is part of, or "".
-func (s *source) packageVariable(e ast.Expr) string {
+func (s *sourceFile) packageVariable(e ast.Expr) string {
 	for {
 		switch x := e.(type) {
 		case *ast.ParenExpr:
@@ -203,11 +203,11 @@ func (s *source) packageVariable(e ast.Expr) string {
 	}
 }
 
-func checkFloats(s *source) (found []finding) {
+func checkFloats(s *sourceFile) (found []finding) {
 	ast.Inspect(s.file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.Ident:
-			if (n.Name == "float64" || n.Name == "float32") && !s.says(n, "float") {
+			if (n.Name == "float64" || n.Name == "float32") && !s.hasWaiver(n, "float") {
 				found = append(found, finding{s.line(n), 0,
 					"a float decides nothing here; if it must be one, say `// float: reason`"})
 			}
@@ -217,7 +217,7 @@ func checkFloats(s *source) (found []finding) {
 	return found
 }
 
-func checkMapOrder(s *source) (found []finding) {
+func checkMapOrder(s *sourceFile) (found []finding) {
 	sorted := map[ast.Node]bool{}
 	ast.Inspect(s.file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -231,7 +231,7 @@ func checkMapOrder(s *source) (found []finding) {
 				sorted[n.Args[0]] = true
 			}
 			iterates := path == "maps" && slices.Contains([]string{"Keys", "Values", "All"}, sel.Sel.Name) && !sorted[n]
-			if (iterates || sel.Sel.Name == "MapKeys" || sel.Sel.Name == "MapRange") && !s.says(n, "any order") {
+			if (iterates || sel.Sel.Name == "MapKeys" || sel.Sel.Name == "MapRange") && !s.hasWaiver(n, "any order") {
 				found = append(found, finding{s.line(n), 0,
 					"this iterates in no order: wrap it in slices.Sorted, or say `// any order: reason`"})
 			}
@@ -240,7 +240,7 @@ func checkMapOrder(s *source) (found []finding) {
 			if kind == nil {
 				return true
 			}
-			if _, isMap := kind.Underlying().(*types.Map); isMap && !s.says(n, "any order") {
+			if _, isMap := kind.Underlying().(*types.Map); isMap && !s.hasWaiver(n, "any order") {
 				found = append(found, finding{s.line(n), 0,
 					"a map has no order: range over sorted keys, or say `// any order: reason`"})
 			}
@@ -251,7 +251,7 @@ func checkMapOrder(s *source) (found []finding) {
 }
 
 // checkLeftovers finds text that must not be merged: work notes without an owner, and paths on a developer's machine.
-func checkLeftovers(s *source) (found []finding) {
+func checkLeftovers(s *sourceFile) (found []finding) {
 	for i, line := range s.lines {
 		_, comment, _ := strings.Cut(line, "//")
 		switch {

@@ -41,14 +41,14 @@ var exceptions = []exception{
 
 type exception struct {
 	path   string // a file path, or a package path for rules about packages
-	law    string
-	what   string // a substring of the findings to excuse; "" excuses all of them
+	rule   string
+	match  string // a substring of the findings to excuse; "" excuses all of them
 	max    int    // for size limits, the largest size that is excused
 	reason string
 }
 
 // sourceFile is a parsed Go file with the type information that the rules need.
-type source struct {
+type sourceFile struct {
 	path  string // the path relative to the repository root
 	fset  *token.FileSet
 	file  *ast.File
@@ -57,28 +57,28 @@ type source struct {
 }
 
 type finding struct {
-	line int
-	size int // the measured size, for findings about a size limit
-	what string
+	line    int
+	size    int // the measured size, for findings about a size limit
+	message string
 }
 
-type law struct {
-	name  string
-	under []string // the directory trees in which the rule applies; empty means everywhere
-	tests bool     // the rule also applies to test files
-	check func(*source) []finding
+type sourceRule struct {
+	name           string
+	dirs           []string // the directory trees in which the rule applies; empty means everywhere
+	appliesToTests bool     // the rule also applies to test files
+	check          func(*sourceFile) []finding
 }
 
 // virtualTimeDirs lists the directory trees that must use only virtual time.
-var virtual = []string{"sim", "internal/scenario", "internal/teach/drill", "internal/teach/learn",
+var virtualTimeDirs = []string{"sim", "internal/scenario", "internal/teach/drill", "internal/teach/learn",
 	"internal/teach/proof", "internal/teach/shrink", "internal/plan/experiment", "internal/plan/outage",
 	"internal/plan/whatif"}
 
-var laws = []law{
+var sourceRules = []sourceRule{
 	{"imports", nil, false, checkImports},
-	{"virtual-time", virtual, false, checkBannedCalls},
-	{"no-concurrency", virtual, false, checkConcurrency},
-	{"no-mutable-state", virtual, false, checkPackageState},
+	{"virtual-time", virtualTimeDirs, false, checkBannedCalls},
+	{"no-concurrency", virtualTimeDirs, false, checkConcurrency},
+	{"no-mutable-state", virtualTimeDirs, false, checkPackageState},
 	{"floats", []string{"sim"}, false, checkFloats},
 	{"map-order", nil, false, checkMapOrder},
 	{"leftovers", nil, true, checkLeftovers},
@@ -87,9 +87,9 @@ var laws = []law{
 
 func TestLaws(t *testing.T) {
 	t.Chdir("../..")
-	sources := load(t)
+	sources := loadSources(t)
 	used := map[int]bool{}
-	byPackage := map[string][]*source{}
+	byPackage := map[string][]*sourceFile{}
 	for _, s := range sources {
 		dir := filepath.ToSlash(filepath.Dir(s.path))
 		byPackage[dir] = append(byPackage[dir], s)
@@ -102,10 +102,10 @@ func TestLaws(t *testing.T) {
 	for _, dir := range dirs {
 		t.Run(dir, func(t *testing.T) {
 			for _, s := range byPackage[dir] {
-				for _, l := range laws {
+				for _, l := range sourceRules {
 					for _, f := range s.findings(l) {
-						if !excused(s.path, l.name, f, used) {
-							t.Errorf("%s:%d: %s: %s", s.path, f.line, l.name, f.what)
+						if !isExcused(s.path, l.name, f, used) {
+							t.Errorf("%s:%d: %s: %s", s.path, f.line, l.name, f.message)
 						}
 					}
 				}
@@ -114,14 +114,14 @@ func TestLaws(t *testing.T) {
 	}
 	for i, e := range exceptions {
 		if !used[i] && !testing.Short() {
-			t.Errorf("exception %s of %s is not needed any more: remove it", e.law, e.path)
+			t.Errorf("exception %s of %s is not needed any more: remove it", e.rule, e.path)
 		}
 	}
 }
 
-func excused(path, law string, f finding, used map[int]bool) bool {
+func isExcused(path, law string, f finding, used map[int]bool) bool {
 	for i, e := range exceptions {
-		if e.path == path && e.law == law && strings.Contains(f.what, e.what) {
+		if e.path == path && e.rule == law && strings.Contains(f.message, e.match) {
 			used[i] = true
 			return e.max == 0 || f.size <= e.max
 		}
@@ -129,12 +129,12 @@ func excused(path, law string, f finding, used map[int]bool) bool {
 	return false
 }
 
-func (s *source) findings(l law) []finding {
-	if strings.HasSuffix(s.path, "_test.go") && !l.tests {
+func (s *sourceFile) findings(l sourceRule) []finding {
+	if strings.HasSuffix(s.path, "_test.go") && !l.appliesToTests {
 		return nil
 	}
-	in := len(l.under) == 0
-	for _, tree := range l.under {
+	in := len(l.dirs) == 0
+	for _, tree := range l.dirs {
 		in = in || strings.HasPrefix(s.path, tree+"/")
 	}
 	if !in {
@@ -145,7 +145,7 @@ func (s *source) findings(l law) []finding {
 
 // loadSources parses and type-checks the project. Test files are only parsed, and the types of dependencies come from
 // export data.
-func load(t *testing.T) []*source {
+func loadSources(t *testing.T) []*sourceFile {
 	t.Helper()
 	config := &packages.Config{
 		Mode: packages.NeedName | packages.NeedFiles | packages.NeedSyntax | packages.NeedTypes |
@@ -154,7 +154,7 @@ func load(t *testing.T) []*source {
 	}
 	loaded, err := packages.Load(config, "./...")
 	require.NoError(t, err)
-	var sources []*source
+	var sources []*sourceFile
 	for _, p := range loaded {
 		for _, e := range p.Errors {
 			if !strings.Contains(e.Msg, "no non-test Go files") {
@@ -181,11 +181,11 @@ func load(t *testing.T) []*source {
 		require.NoError(t, err)
 		sources = append(sources, newSource(t, path, config.Fset, file, &types.Info{}))
 	}
-	slices.SortFunc(sources, func(a, b *source) int { return strings.Compare(a.path, b.path) })
-	return slices.DeleteFunc(sources, func(s *source) bool { return s.path == "deps.go" })
+	slices.SortFunc(sources, func(a, b *sourceFile) int { return strings.Compare(a.path, b.path) })
+	return slices.DeleteFunc(sources, func(s *sourceFile) bool { return s.path == "deps.go" })
 }
 
-func newSource(t *testing.T, path string, fset *token.FileSet, file *ast.File, info *types.Info) *source {
+func newSource(t *testing.T, path string, fset *token.FileSet, file *ast.File, info *types.Info) *sourceFile {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	if filepath.IsAbs(path) {
@@ -194,15 +194,15 @@ func newSource(t *testing.T, path string, fset *token.FileSet, file *ast.File, i
 		path, err = filepath.Rel(root, path)
 		require.NoError(t, err)
 	}
-	s := &source{path: filepath.ToSlash(path), fset: fset, file: file, info: info}
+	s := &sourceFile{path: filepath.ToSlash(path), fset: fset, file: file, info: info}
 	s.lines = strings.Split(string(text), "\n")
 	return s
 }
 
-func (s *source) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }
+func (s *sourceFile) line(n ast.Node) int { return s.fset.Position(n.Pos()).Line }
 
 // hasWaiver reports whether the node's line or the line above has a comment with the given waiver tag and a reason.
-func (s *source) says(n ast.Node, waiver string) bool {
+func (s *sourceFile) hasWaiver(n ast.Node, waiver string) bool {
 	line := s.line(n)
 	for _, i := range []int{line - 1, line - 2} {
 		if i < 0 || i >= len(s.lines) {
@@ -217,7 +217,7 @@ func (s *source) says(n ast.Node, waiver string) bool {
 }
 
 // packageOf returns the import path that an identifier refers to, or "" if it is not a package name.
-func (s *source) packageOf(e ast.Expr) string {
+func (s *sourceFile) packageOf(e ast.Expr) string {
 	id, ok := e.(*ast.Ident)
 	if !ok {
 		return ""
@@ -243,7 +243,7 @@ var layers = []string{
 
 // forbiddenImports lists imports that the layers would allow but that are still banned. Each entry holds the importing
 // package, the banned import and the reason.
-var apart = [][3]string{
+var forbiddenImports = [][3]string{
 	{"sim/raft", "sim/api", "etcd knows keys and bytes, nothing of Kubernetes"},
 	{"sim/raft", "k8s.io/", "etcd knows keys and bytes, nothing of Kubernetes"},
 	{"sim/hardware", "k8s.io/", "machines know nothing of Kubernetes"},

@@ -40,7 +40,7 @@ Those below 0.1 s or 1 % are left out, because the measurements are not more pre
 |---|---|---|---|
 `
 
-const openHead = `
+const tooFewMeasurementsHead = `
 ## Where too little was measured
 
 Here ksim's runs differ from each other by over a second more than the measurements do. So the real programs may vary as
@@ -50,7 +50,7 @@ much as ksim says, or they may always do what they did in the few runs that were
 |---|---|---|---|
 `
 
-const neverHead = `
+const neverMeasuredHead = `
 ## What has never been measured
 
 ksim follows the source code and the documentation here. Nobody has compared it with a real cluster.
@@ -59,28 +59,28 @@ ksim follows the source code and the documentation here. Nobody has compared it 
 
 // difference is a row of the accuracy page's first table, with the size of the deviation for sorting.
 type difference struct {
-	apart float64
-	row   string
+	deviation float64
+	row       string
 }
 
 // renderPage returns the content of docs/accuracy.md.
-func (m *measured) page(t *testing.T, simulated map[string]extent) string {
+func (m *measurements) renderPage(t *testing.T, simulated map[string]valueRange) string {
 	t.Helper()
 	var open, all strings.Builder
 	var differ []difference
 	for _, r := range m.Recordings {
 		link := fmt.Sprintf("[%s](#%s)", r.Title, anchor(r.Title))
 		fmt.Fprintf(&all, "\n### %s\n\n", r.Title)
-		m.howTo(t, &all, &r)
+		m.writeInstructions(t, &all, &r)
 		all.WriteString("\n| | real programs | ksim |\n|---|---|---|\n")
 		for _, f := range r.Figures {
 			k, found := simulated[r.Scenario+"\t"+f.What]
 			require.True(t, found, "%s lacks %q: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What)
-			row := fmt.Sprintf("%s | %s | %s |\n", f.What, f.measured(), f.told(k))
+			row := fmt.Sprintf("%s | %s | %s |\n", f.What, f.formatMeasured(), f.formatRange(k))
 			fmt.Fprintf(&all, "| %s", row)
 			if f.differs(k) {
-				differ = append(differ, difference{f.apart(k), fmt.Sprintf("| %s | %s", link, row)})
-			} else if f.open(k) > 1 {
+				differ = append(differ, difference{f.relativeDeviation(k), fmt.Sprintf("| %s | %s", link, row)})
+			} else if f.excessSpread(k) > 1 {
 				fmt.Fprintf(&open, "| %s | %s", link, row)
 			}
 		}
@@ -88,28 +88,28 @@ func (m *measured) page(t *testing.T, simulated map[string]extent) string {
 	var page strings.Builder
 	fmt.Fprintf(&page, accuracyHead, simulatedRuns)
 	page.WriteString(differsHead)
-	slices.SortStableFunc(differ, func(a, b difference) int { return cmp.Compare(b.apart, a.apart) })
+	slices.SortStableFunc(differ, func(a, b difference) int { return cmp.Compare(b.deviation, a.deviation) })
 	for _, d := range differ {
 		page.WriteString(d.row)
 	}
-	page.WriteString(m.notKept(simulated))
-	page.WriteString(m.outputs(t) + openHead + open.String() + neverHead)
+	page.WriteString(m.renderFailedExpectations(simulated))
+	page.WriteString(m.renderOutputComparison(t) + tooFewMeasurementsHead + open.String() + neverMeasuredHead)
 	for _, never := range m.Never {
 		fmt.Fprintf(&page, "- %s\n", never)
 	}
 	page.WriteString("\n## All measurements\n" + all.String())
-	m.rest(&page)
+	m.writeAppendix(&page)
 	return page.String()
 }
 
 // renderFailedExpectations lists the recordings' expectations that fail in some simulated runs.
-func (m *measured) notKept(simulated map[string]extent) string {
+func (m *measurements) renderFailedExpectations(simulated map[string]valueRange) string {
 	text := ""
 	for _, r := range m.Recordings {
 		for _, name := range slices.Sorted(maps.Keys(simulated)) {
-			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+notKept); found {
+			if expectation, found := strings.CutPrefix(name, r.Scenario+"\t"+failedExpectationPrefix); found {
 				runs := simulated[name]
-				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, anchor(r.Title), expectation, runs.least, runs.most)
+				text += fmt.Sprintf("| [%s](#%s) | %s | %g of %g |\n", r.Title, anchor(r.Title), expectation, runs.low, runs.high)
 			}
 		}
 	}
@@ -121,7 +121,7 @@ func (m *measured) notKept(simulated map[string]extent) string {
 }
 
 // writeInstructions describes how a recording was made and how to repeat it.
-func (m *measured) howTo(t *testing.T, page *strings.Builder, r *measuredRecording) {
+func (m *measurements) writeInstructions(t *testing.T, page *strings.Builder, r *measuredRecording) {
 	t.Helper()
 	known := slices.ContainsFunc(m.Setups, func(s setup) bool { return s.Name == r.Setup })
 	require.True(t, known, "%s: there is no setup %q", r.Scenario, r.Setup)
@@ -134,7 +134,7 @@ func (m *measured) howTo(t *testing.T, page *strings.Builder, r *measuredRecordi
 }
 
 // writeAppendix describes the recordings without timings, the more detailed figures, and the measurement setups.
-func (m *measured) rest(page *strings.Builder) {
+func (m *measurements) writeAppendix(page *strings.Builder) {
 	page.WriteString("\n### Without times\n\nThese were recorded, too, and ksim's tests play them:\n\n")
 	for _, r := range m.Alike {
 		fmt.Fprintf(page, "- %s (`test/scenarios/testdata/truth/%s.yaml`)\n", r.What, r.Scenario)
@@ -148,7 +148,7 @@ func (m *measured) rest(page *strings.Builder) {
 }
 
 // renderOutputComparison reports how many recorded commands print different output in ksim.
-func (m *measured) outputs(t *testing.T) string {
+func (m *measurements) renderOutputComparison(t *testing.T) string {
 	t.Helper()
 	text := "\nOf the commands whose output was recorded, these print something else in ksim, apart from names,\n" +
 		"ages, addresses and IDs. " +
@@ -157,15 +157,15 @@ func (m *measured) outputs(t *testing.T) string {
 	for _, r := range []recording{kubectlRecording(), deadNodeRecording(), offlineRecording()} {
 		all, equal := 0, 0
 		for _, c := range r.read(t) {
-			if c.said != "" && !r.apart.MatchString(c.command) {
+			if c.output != "" && !r.excluded.MatchString(c.command) {
 				all++
 			}
 		}
-		for _, n := range r.reached { // any order: the counts are summed
+		for _, n := range r.minMatches { // any order: the counts are summed
 			equal += n
 		}
 		text += fmt.Sprintf("| %s | %d | %d | `go test ./test/scenarios -v -run RecordedCommands/%s$ -recorded all` |\n",
-			r.about, all-equal, all, strings.TrimPrefix(r.dir, "testdata/recorded/"))
+			r.description, all-equal, all, strings.TrimPrefix(r.dir, "testdata/recorded/"))
 	}
 	const etcdctl = "../../sim/shell/etcdctl/"
 	source, err := os.ReadFile(etcdctl + "recorded_test.go")
@@ -195,8 +195,8 @@ func anchor(heading string) string {
 }
 
 // formatMeasured returns the table cell with the figure's values from the real programs.
-func (f *figure) measured() string {
-	text := f.told(extent{f.Real[0], f.Real[len(f.Real)-1]})
+func (f *figure) formatMeasured() string {
+	text := f.formatRange(valueRange{f.Real[0], f.Real[len(f.Real)-1]})
 	if f.N > 1 {
 		text += fmt.Sprintf(" (%d times)", f.N)
 	}
@@ -204,19 +204,19 @@ func (f *figure) measured() string {
 }
 
 // formatRange formats a range of values, such as "43.1 to 53 s".
-func (f *figure) told(k extent) string {
-	text := short(k.least)
-	if most := short(k.most); most != text {
+func (f *figure) formatRange(k valueRange) string {
+	text := formatNumber(k.low)
+	if most := formatNumber(k.high); most != text {
 		text += " to " + most
 	}
-	if f.counts() {
+	if f.isCount() {
 		return text
 	}
 	return text + " s"
 }
 
 // formatNumber rounds a number to two decimals if it is below 10, and to one decimal otherwise.
-func short(value float64) string {
+func formatNumber(value float64) string {
 	digits := 10.0
 	if value < 10 {
 		digits = 100

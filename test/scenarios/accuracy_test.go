@@ -30,11 +30,11 @@ const (
 	// simulatedRuns is the number of runs, with seeds starting at 1, behind the accuracy page's figures for ksim.
 	simulatedRuns = 20
 	// The uncertainty of the real measurements, in seconds and as a fraction of the measured time.
-	precise, partly = 0.1, 0.01
+	absoluteUncertainty, relativeUncertainty = 0.1, 0.01
 )
 
 // measurements is the content of testdata/measured.yaml, whose header documents the fields.
-type measured struct {
+type measurements struct {
 	Setups     []setup
 	Recordings []measuredRecording
 	Alike      []struct{ Scenario, What string }
@@ -57,20 +57,20 @@ type figure struct {
 }
 
 // valueRange is the minimum and maximum of a figure over several runs.
-type extent struct{ least, most float64 }
+type valueRange struct{ low, high float64 }
 
-func readMeasured(t *testing.T) *measured {
+func readMeasured(t *testing.T) *measurements {
 	t.Helper()
 	text, err := os.ReadFile(measuredFile)
 	require.NoError(t, err)
-	m, decoder := &measured{}, yaml.NewDecoder(bytes.NewReader(text))
+	m, decoder := &measurements{}, yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	require.NoError(t, decoder.Decode(m))
 	return m
 }
 
 // valueIn returns the figure's value in a run. The value may be missing if the run's expectations failed.
-func (f *figure) in(t *testing.T, r *runner.Result) (value float64, found bool) {
+func (f *figure) valueIn(t *testing.T, r *runner.Result) (value float64, found bool) {
 	t.Helper()
 	switch {
 	case f.Took != "":
@@ -95,15 +95,15 @@ func (f *figure) in(t *testing.T, r *runner.Result) (value float64, found bool) 
 		return float64(n), true
 	case f.Expect != "":
 		if at, found := becameTrue(r, f.Expect); found {
-			return at - f.from(t, r), true
+			return at - f.startTime(t, r), true
 		}
 	}
-	require.NotEmpty(t, failures(r), "%s has no such figure: %s", r.Scenario, f.What)
+	require.NotEmpty(t, failedExpectations(r), "%s has no such figure: %s", r.Scenario, f.What)
 	return 0, false
 }
 
 // startTime returns the time from which a figure is measured: that of a step or of an expectation.
-func (f *figure) from(t *testing.T, r *runner.Result) float64 {
+func (f *figure) startTime(t *testing.T, r *runner.Result) float64 {
 	if at, found := becameTrue(r, f.Since); f.Since != "" && found {
 		return at
 	}
@@ -112,7 +112,7 @@ func (f *figure) from(t *testing.T, r *runner.Result) float64 {
 
 func becameTrue(r *runner.Result, name string) (float64, bool) {
 	i := slices.IndexFunc(r.Expectations, func(e runner.ExpectationResult) bool {
-		return e.Becoming && strings.HasPrefix(e.Name, name)
+		return e.IsMeasurement && strings.HasPrefix(e.Name, name)
 	})
 	if i < 0 {
 		return 0, false
@@ -129,33 +129,33 @@ func (f *figure) step(t *testing.T, r *runner.Result, name string) *runner.StepR
 
 // differs reports whether the real programs behaved differently from ksim: a single measurement, or more than half of
 // the measured range, lies outside the simulated range.
-func (f *figure) differs(k extent) bool {
+func (f *figure) differs(k valueRange) bool {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
-	unsure := f.unsure()
-	common := min(most, k.most+unsure) - max(least, k.least-unsure)
+	unsure := f.uncertainty()
+	common := min(most, k.high+unsure) - max(least, k.low-unsure)
 	return common < (most-least)/2
 }
 
 // uncertainty returns the possible error of the figure's measurement.
-func (f *figure) unsure() float64 {
-	if f.counts() {
+func (f *figure) uncertainty() float64 {
+	if f.isCount() {
 		return 0
 	}
-	return max(precise, partly*f.Real[0])
+	return max(absoluteUncertainty, relativeUncertainty*f.Real[0])
 }
 
 // isCount reports whether the figure is a count rather than a duration.
-func (f *figure) counts() bool { return f.Evicted || f.Failed != "" }
+func (f *figure) isCount() bool { return f.Evicted || f.Failed != "" }
 
 // relativeDeviation returns the gap between the measured and simulated ranges, as a fraction of the measured value.
-func (f *figure) apart(k extent) float64 {
+func (f *figure) relativeDeviation(k valueRange) float64 {
 	least, most := f.Real[0], f.Real[len(f.Real)-1]
-	return max(k.least-most, least-k.most, 0) / max(least, 1)
+	return max(k.low-most, least-k.high, 0) / max(least, 1)
 }
 
 // excessSpread returns how much wider the simulated range is than the measured range.
-func (f *figure) open(k extent) float64 {
-	return k.most - k.least - (f.Real[len(f.Real)-1] - f.Real[0])
+func (f *figure) excessSpread(k valueRange) float64 {
+	return k.high - k.low - (f.Real[len(f.Real)-1] - f.Real[0])
 }
 
 // TestAccuracyPageSaysWhatWasRecorded checks that docs/accuracy.md matches the measured and simulated values in
@@ -178,7 +178,7 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	if *update {
 		simulateAll(t, m)
 	}
-	page := m.page(t, readSimulated(t))
+	page := m.renderPage(t, readSimulated(t))
 	if *update {
 		require.NoError(t, os.WriteFile(accuracyPage, []byte(page), 0o644))
 		return
@@ -189,10 +189,10 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 }
 
 // failedExpectationPrefix marks the lines in testdata/simulated.tsv that name an expectation that failed in some runs.
-const notKept = "not kept: "
+const failedExpectationPrefix = "not kept: "
 
 // simulateAll runs every recording with many seeds and writes the ranges of its figures to testdata/simulated.tsv.
-func simulateAll(t *testing.T, m *measured) {
+func simulateAll(t *testing.T, m *measurements) {
 	t.Helper()
 	lines := make([]string, len(m.Recordings))
 	var wait sync.WaitGroup
@@ -206,56 +206,56 @@ func simulateAll(t *testing.T, m *measured) {
 // simulate runs one recording with many seeds and returns its lines for testdata/simulated.tsv.
 func simulate(t *testing.T, recording *measuredRecording) string {
 	t.Helper()
-	figures, failed := map[string]extent{}, map[string]int{}
+	figures, failed := map[string]valueRange{}, map[string]int{}
 	for seed := range uint64(simulatedRuns) {
-		result := playSeed(t, "testdata/truth/"+recording.Scenario+".yaml", seed+1)
+		result := runWithSeed(t, "testdata/truth/"+recording.Scenario+".yaml", seed+1)
 		for _, e := range result.Expectations {
 			if e.Verdict != runner.Pass {
 				failed[e.Name]++
 			}
 		}
 		for _, f := range recording.Figures {
-			if value, found := f.in(t, result); found {
+			if value, found := f.valueIn(t, result); found {
 				so, any := figures[f.What]
 				if !any {
-					so = extent{value, value}
+					so = valueRange{value, value}
 				}
-				figures[f.What] = extent{min(so.least, value), max(so.most, value)}
+				figures[f.What] = valueRange{min(so.low, value), max(so.high, value)}
 			}
 		}
 	}
 	text := ""
 	for _, f := range recording.Figures {
 		so := figures[f.What]
-		text += fmt.Sprintf("%s\t%s\t%.2f\t%.2f\n", recording.Scenario, f.What, so.least, so.most)
+		text += fmt.Sprintf("%s\t%s\t%.2f\t%.2f\n", recording.Scenario, f.What, so.low, so.high)
 	}
 	for _, name := range slices.Sorted(maps.Keys(failed)) {
-		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, notKept, name, failed[name], simulatedRuns)
+		text += fmt.Sprintf("%s\t%s%s\t%d\t%d\n", recording.Scenario, failedExpectationPrefix, name, failed[name], simulatedRuns)
 	}
 	return text
 }
 
 // readSimulated returns the simulated range of each figure, keyed by scenario and figure name. For an expectation that
 // failed in some runs, the range holds the number of failures and the number of runs.
-func readSimulated(t *testing.T) map[string]extent {
+func readSimulated(t *testing.T) map[string]valueRange {
 	t.Helper()
 	text, err := os.ReadFile(simulatedFile)
 	require.NoError(t, err)
-	all := map[string]extent{}
+	all := map[string]valueRange{}
 	for line := range strings.Lines(string(text)) {
 		cells := strings.Split(strings.TrimSpace(line), "\t")
 		require.Len(t, cells, 4, line)
 		least, errLeast := strconv.ParseFloat(cells[2], 64)
 		most, errMost := strconv.ParseFloat(cells[3], 64)
 		require.NoError(t, cmp.Or(errLeast, errMost), line)
-		all[cells[0]+"\t"+cells[1]] = extent{least, most}
+		all[cells[0]+"\t"+cells[1]] = valueRange{least, most}
 	}
 	return all
 }
 
 // checkAgainstSimulated checks that a run is consistent with docs/accuracy.md: no figure is outside the documented
 // range by more than half its width. Random variation alone therefore does not require regenerating the page.
-func holdSimulated(t *testing.T, m *measured, all map[string]extent, r *runner.Result) {
+func checkAgainstSimulated(t *testing.T, m *measurements, all map[string]valueRange, r *runner.Result) {
 	t.Helper()
 	for _, recording := range m.Recordings {
 		if recording.Scenario != r.Scenario {
@@ -264,13 +264,13 @@ func holdSimulated(t *testing.T, m *measured, all map[string]extent, r *runner.R
 		for _, f := range recording.Figures {
 			was, found := all[r.Scenario+"\t"+f.What]
 			require.True(t, found, "%s lacks %s", simulatedFile, f.What)
-			aside := max((was.most-was.least)/2, 3*precise)
-			if f.counts() {
+			aside := max((was.high-was.low)/2, 3*absoluteUncertainty)
+			if f.isCount() {
 				aside = max(aside, 3)
 			}
-			value, found := f.in(t, r)
-			assert.True(t, found && value >= was.least-aside && value <= was.most+aside, "%s: %s is %.2f now, and %.2f to %.2f"+
-				" on the page: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What, value, was.least, was.most)
+			value, found := f.valueIn(t, r)
+			assert.True(t, found && value >= was.low-aside && value <= was.high+aside, "%s: %s is %.2f now, and %.2f to %.2f"+
+				" on the page: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What, value, was.low, was.high)
 		}
 	}
 }

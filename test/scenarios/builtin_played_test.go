@@ -15,7 +15,7 @@ import (
 // Every built-in scenario must pass its expectations, and every drill must start in the state that its steps set up.
 // The test uses a seed that CI does not otherwise cover; CI runs ksim check with two other seeds and compares the
 // digests.
-func TestBuiltinScenariosDoWhatTheySay(t *testing.T) {
+func TestBuiltinScenariosPass(t *testing.T) {
 	seed := uint64(3)
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
@@ -25,16 +25,16 @@ func TestBuiltinScenariosDoWhatTheySay(t *testing.T) {
 			require.NoError(t, err)
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)
-			_, result, err := runner.Play(s, runner.Options{Seed: &seed, Quiet: true})
+			_, result, err := runner.Execute(s, runner.Options{Seed: &seed, OmitEvents: true})
 			require.NoError(t, err)
 			assert.Equal(t, runner.Pass, result.Verdict, "%+v", result.Expectations)
-			if !drill.Is(s) {
+			if !drill.IsDrill(s) {
 				return
 			}
 			d, err := drill.Open(s, drill.Options{Seed: &seed})
 			require.NoError(t, err)
 			defer d.Kernel.Close()
-			for _, step := range d.Staged {
+			for _, step := range d.SetupFailures {
 				assert.Equal(t, runner.Pass, step.Verdict, "%+v", step)
 			}
 		})

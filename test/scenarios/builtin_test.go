@@ -13,7 +13,7 @@ import (
 )
 
 // The scenario list parses only part of each file, so its summaries must agree with a full parse.
-func TestSummariesSayWhatTheFilesSay(t *testing.T) {
+func TestSummariesMatchFullParse(t *testing.T) {
 	all, err := scenario.Summaries()
 	require.NoError(t, err)
 	require.Len(t, all, len(scenario.Builtins()))
@@ -32,18 +32,18 @@ func TestSummariesSayWhatTheFilesSay(t *testing.T) {
 
 func TestBuiltinsAreSortedByName(t *testing.T) {
 	for _, theme := range scenario.Themes() {
-		require.IsIncreasing(t, scenario.BuiltinsOf(theme), theme)
+		require.IsIncreasing(t, scenario.BuiltinsInTheme(theme), theme)
 	}
 }
 
 // Built-in drills must not grade any status that a learner could fake by writing it to the API.
-func TestBuiltinDrillsBelieveNoStatus(t *testing.T) {
+func TestBuiltinDrillsDoNotTrustWritableStatus(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
 		s, err := scenario.Parse(from)
 		require.NoError(t, err)
-		require.Empty(t, s.Believed(), name)
+		require.Empty(t, s.SpoofableGradeWarnings(), name)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // a Pending pod delays the start by five minutes.
 func TestClocksShowTheTimeOfTheScenario(t *testing.T) {
 	for _, pulls := range []string{"1s", "fail"} {
-		s := parsePlayed(t, "dated", fmt.Sprintf(`ksim: 1
+		s := parseScenario(t, "dated", fmt.Sprintf(`ksim: 1
 name: dated
 cluster: {topology: single, workers: 1, clock: "2024-02-29T23:59:00+01:00"}
 manifests:
@@ -28,7 +28,7 @@ steps:
   - {after: 1s, run: ssh worker-1 journalctl -u kubelet, output: "^Feb 29 22:5"}
   - {after: 1s, run: kubectl auth whoami, output: kubernetes-admin}
 `, pulls))
-		_, result, err := runner.Play(s, runner.Options{})
+		_, result, err := runner.Execute(s, runner.Options{})
 		require.NoError(t, err)
 		require.Equal(t, runner.Pass, result.Verdict, "%+v", result.Expectations)
 	}

@@ -44,7 +44,7 @@ const (
 )
 
 // exitInterrupted is the exit status of a command that hangs until Ctrl-C.
-const hangs = 130
+const exitInterrupted = 130
 
 // withoutAdvice removes the suggested commands that ksim appends to a real program's stderr.
 func withoutAdvice(stderr string) string {
@@ -54,23 +54,23 @@ func withoutAdvice(stderr string) string {
 // student is a test helper that types commands on the machines of a cluster.
 type student struct {
 	t       *testing.T
-	run     *runner.Run
+	run     *runner.ScenarioRun
 	session *shell.Session
 }
 
 func newStudent(t *testing.T, cluster string) *student {
 	t.Helper()
-	run, err := runner.NewRun(parsePlayed(t, "notes.yaml", "ksim: 1\nname: notes\ncluster: {"+cluster+"}\n"), runner.Options{})
+	run, err := runner.NewRun(parseScenario(t, "notes.yaml", "ksim: 1\nname: notes\ncluster: {"+cluster+"}\n"), runner.Options{})
 	require.NoError(t, err)
 	t.Cleanup(run.Kernel.Close)
 	require.NoError(t, run.Prepare())
 	s := &student{t: t, run: run}
-	s.on("admin")
+	s.loginTo("admin")
 	return s
 }
 
 // loginTo switches to a new shell on a machine.
-func (s *student) on(machine string) { s.session = shell.NewSession(s.run.Cluster, machine) }
+func (s *student) loginTo(machine string) { s.session = shell.NewSession(s.run.Cluster, machine) }
 
 // enter runs a command, pressing Ctrl-C after five minutes. It returns the exit status, the combined output and ksim's
 // advice lines.
@@ -78,7 +78,7 @@ func (s *student) enter(command string) (exit int, output string, advice []strin
 	s.t.Helper()
 	kernel := s.run.Kernel
 	var result *shell.Result
-	kernel.Outside(func() {
+	kernel.RunExternal(func() {
 		s.session.Run(command).Then(s.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	deadline := kernel.Now().Add(5 * time.Minute)
@@ -86,7 +86,7 @@ func (s *student) enter(command string) (exit int, output string, advice []strin
 		_, err := kernel.Step()
 		require.NoError(s.t, err)
 		if kernel.Now() > deadline {
-			kernel.Outside(s.session.Interrupt)
+			kernel.RunExternal(s.session.Interrupt)
 		}
 	}
 	advice = regexp.MustCompile(`(?m)^ksim: .*`).FindAllString(result.Stderr, -1)
@@ -95,7 +95,7 @@ func (s *student) enter(command string) (exit int, output string, advice []strin
 }
 
 // mustSucceed requires that a command succeeds without advice, and returns its output.
-func (s *student) works(command string) string {
+func (s *student) mustSucceed(command string) string {
 	s.t.Helper()
 	exit, output, advice := s.enter(command)
 	require.Zero(s.t, exit, output)
@@ -105,7 +105,7 @@ func (s *student) works(command string) string {
 
 // mustGetAdvice requires the given exit status and output text, and exactly one line of advice. It returns the advised
 // command.
-func (s *student) advised(command string, wantExit int, wantText string) string {
+func (s *student) mustGetAdvice(command string, wantExit int, wantText string) string {
 	s.t.Helper()
 	exit, output, advice := s.enter(command)
 	require.Equal(s.t, wantExit, exit, output)
@@ -116,95 +116,95 @@ func (s *student) advised(command string, wantExit int, wantText string) string 
 }
 
 // followAdvice is like mustGetAdvice, but also requires that the advised command succeeds, and returns its output.
-func (s *student) follows(command string, wantExit int, wantText string) string {
+func (s *student) followAdvice(command string, wantExit int, wantText string) string {
 	s.t.Helper()
-	instead := s.advised(command, wantExit, wantText)
+	instead := s.mustGetAdvice(command, wantExit, wantText)
 	require.NotEmpty(s.t, instead, "the advice names no command")
-	return s.works(instead)
+	return s.mustSucceed(instead)
 }
 
-func (s *student) countsKubelets(version string, want int) {
+func (s *student) requireKubeletCount(version string, want int) {
 	s.t.Helper()
-	nodes := s.works("sleep 30; kubectl get nodes")
+	nodes := s.mustSucceed("sleep 30; kubectl get nodes")
 	require.Len(s.t, regexp.MustCompile(`(?m) Ready .* `+version+`$`).FindAllString(nodes, -1), want, nodes)
 }
 
-func TestCourseNotesUpgradeTheirOwnRelease(t *testing.T) {
+func TestCourseNotesUpgradeOnOriginalRelease(t *testing.T) {
 	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 2, addons: true")
-	s.on("worker-1")
-	s.advised("kubeadm upgrade node config --kubelet-version 1.13.0", 1, `configmaps "kubelet-config-1.13" not found`)
+	s.loginTo("worker-1")
+	s.mustGetAdvice("kubeadm upgrade node config --kubelet-version 1.13.0", 1, `configmaps "kubelet-config-1.13" not found`)
 
-	s.on("cp-1")
-	s.follows("apt-get upgrade -y kubeadm=1.13.0", 0, "a real apt would refuse this")
-	s.works("kubeadm upgrade apply v1.13.0")
-	s.follows("apt-get upgrade -y kubelet=1.13.0", 0, "Setting up kubelet (1.13.0-00)")
-	s.works("systemctl restart kubelet")
-	s.works("kubectl cordon worker-1")
-	s.follows("kubectl drain worker-1", 1, "DaemonSet-managed pods (use --ignore-daemonsets to ignore)")
+	s.loginTo("cp-1")
+	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0", 0, "a real apt would refuse this")
+	s.mustSucceed("kubeadm upgrade apply v1.13.0")
+	s.followAdvice("apt-get upgrade -y kubelet=1.13.0", 0, "Setting up kubelet (1.13.0-00)")
+	s.mustSucceed("systemctl restart kubelet")
+	s.mustSucceed("kubectl cordon worker-1")
+	s.followAdvice("kubectl drain worker-1", 1, "DaemonSet-managed pods (use --ignore-daemonsets to ignore)")
 
-	s.on("worker-1")
-	s.follows("apt-get upgrade -y kubeadm=1.13.0", 0, "1 upgraded")
-	s.follows("apt-get upgrade -y kubelet=1.13.0", 0, "1 upgraded")
-	s.works("kubeadm upgrade node config --kubelet-version 1.13.0")
-	s.follows("kubeadm upgrade node", 1, "invalid subcommand")
-	s.works("systemctl restart kubelet")
+	s.loginTo("worker-1")
+	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0", 0, "1 upgraded")
+	s.followAdvice("apt-get upgrade -y kubelet=1.13.0", 0, "1 upgraded")
+	s.mustSucceed("kubeadm upgrade node config --kubelet-version 1.13.0")
+	s.followAdvice("kubeadm upgrade node", 1, "invalid subcommand")
+	s.mustSucceed("systemctl restart kubelet")
 
-	s.on("admin")
-	s.works("kubectl uncordon worker-1")
-	s.countsKubelets("v1.13.0", 2)
+	s.loginTo("admin")
+	s.mustSucceed("kubectl uncordon worker-1")
+	s.requireKubeletCount("v1.13.0", 2)
 }
 
 func TestCourseNotesUpgradeOnTheDefaultRelease(t *testing.T) {
 	s := newStudent(t, "topology: single, workers: 2, addons: true")
-	s.on("cp-1")
-	s.follows("apt-get upgrade -y kubeadm=1.13.0", 100, "E: Version '1.13.0' for 'kubeadm' was not found")
-	s.follows("kubeadm upgrade apply v1.13.0", 1, `Specified version to downgrade to "v1.13.0" is too low`)
-	s.follows("apt-get upgrade -y kubelet=1.13.0", 100, "E: Version '1.13.0' for 'kubelet' was not found")
-	s.works("systemctl restart kubelet")
-	s.works("kubectl cordon worker-1")
-	s.follows("kubectl drain worker-1", 1, "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)")
+	s.loginTo("cp-1")
+	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0", 100, "E: Version '1.13.0' for 'kubeadm' was not found")
+	s.followAdvice("kubeadm upgrade apply v1.13.0", 1, `Specified version to downgrade to "v1.13.0" is too low`)
+	s.followAdvice("apt-get upgrade -y kubelet=1.13.0", 100, "E: Version '1.13.0' for 'kubelet' was not found")
+	s.mustSucceed("systemctl restart kubelet")
+	s.mustSucceed("kubectl cordon worker-1")
+	s.followAdvice("kubectl drain worker-1", 1, "DaemonSet-managed Pods (use --ignore-daemonsets to ignore)")
 
-	s.on("worker-1")
-	s.follows("kubeadm upgrade node config --kubelet-version 1.13.0", 1, "error: unknown flag: --kubelet-version\n")
-	s.follows("kubeadm upgrade node config", 1, `error: unknown command "config" for "kubeadm upgrade node"`+"\n")
-	s.works("systemctl restart kubelet")
+	s.loginTo("worker-1")
+	s.followAdvice("kubeadm upgrade node config --kubelet-version 1.13.0", 1, "error: unknown flag: --kubelet-version\n")
+	s.followAdvice("kubeadm upgrade node config", 1, `error: unknown command "config" for "kubeadm upgrade node"`+"\n")
+	s.mustSucceed("systemctl restart kubelet")
 
-	s.on("admin")
-	s.works("kubectl uncordon worker-1")
+	s.loginTo("admin")
+	s.mustSucceed("kubectl uncordon worker-1")
 }
 
 func TestUpgradeAdviceFitsOtherVersionsAndHeldPackages(t *testing.T) {
 	s := newStudent(t, "kubernetes: v1.34, topology: single, workers: 1, addons: true")
-	s.on("cp-1")
-	s.works("apt-mark hold kubeadm kubelet kubectl")
-	require.Contains(t, s.follows("kubeadm upgrade apply v1.36.0", 1, "is too high"), `upgraded to "v1.35.0"`)
-	s.follows("apt-get install kubelet=1.35.0-00 kubectl=1.35.0-00", 100, "was not found")
-	s.works("systemctl restart kubelet")
+	s.loginTo("cp-1")
+	s.mustSucceed("apt-mark hold kubeadm kubelet kubectl")
+	require.Contains(t, s.followAdvice("kubeadm upgrade apply v1.36.0", 1, "is too high"), `upgraded to "v1.35.0"`)
+	s.followAdvice("apt-get install kubelet=1.35.0-00 kubectl=1.35.0-00", 100, "was not found")
+	s.mustSucceed("systemctl restart kubelet")
 
-	s.on("worker-1")
-	s.follows("apt install kubelet=v1.35", 100, "was not found")
-	s.works("systemctl restart kubelet")
+	s.loginTo("worker-1")
+	s.followAdvice("apt install kubelet=v1.35", 100, "was not found")
+	s.mustSucceed("systemctl restart kubelet")
 
-	s.on("admin")
-	s.countsKubelets("v1.35.0", 2)
+	s.loginTo("admin")
+	s.requireKubeletCount("v1.35.0", 2)
 }
 
 func TestAptGetUpgradeAlsoUpgradesPackagesThatAreNotNamed(t *testing.T) {
 	s := newStudent(t, "kubernetes: v1.12, topology: single, workers: 1")
-	s.on("cp-1")
-	s.follows("apt-get upgrade -y kubeadm=1.13.0-00", 0, "Setting up kubelet (1.28.")
-	require.Regexp(t, `kubeadm +1.13.0-00 .*\n.*kubectl +1.12.0-00 .*\n.*kubelet +1.12.0-00 `, s.works("dpkg -l"))
+	s.loginTo("cp-1")
+	s.followAdvice("apt-get upgrade -y kubeadm=1.13.0-00", 0, "Setting up kubelet (1.28.")
+	require.Regexp(t, `kubeadm +1.13.0-00 .*\n.*kubectl +1.12.0-00 .*\n.*kubelet +1.12.0-00 `, s.mustSucceed("dpkg -l"))
 
-	s.on("worker-1")
-	s.works("apt-mark hold kubelet kubectl")
-	require.Contains(t, s.works("apt-get upgrade -y kubeadm=1.13.0-00"), "1 upgraded")
+	s.loginTo("worker-1")
+	s.mustSucceed("apt-mark hold kubelet kubectl")
+	require.Contains(t, s.mustSucceed("apt-get upgrade -y kubeadm=1.13.0-00"), "1 upgraded")
 }
 
 func TestDrainAdviceNamesEveryMissingFlag(t *testing.T) {
 	s := newStudent(t, "topology: single, workers: 1, addons: true")
-	s.works(`kubectl run bare --image=nginx:1.28 --overrides='{"spec":{"volumes":[{"name":"v","emptyDir":{}}]}}'`)
-	s.works("sleep 10")
-	s.follows("kubectl drain worker-1", 1, "(use --delete-emptydir-data to override)")
+	s.mustSucceed(`kubectl run bare --image=nginx:1.28 --overrides='{"spec":{"volumes":[{"name":"v","emptyDir":{}}]}}'`)
+	s.mustSucceed("sleep 10")
+	s.followAdvice("kubectl drain worker-1", 1, "(use --delete-emptydir-data to override)")
 }
 
 func TestCourseNotesBackUpAndRestore(t *testing.T) {
@@ -217,13 +217,13 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 					cluster += ", kubernetes: v1.13"
 				}
 				s := newStudent(t, cluster)
-				s.on("cp-1")
-				s.works("kubectl create namespace before")
+				s.loginTo("cp-1")
+				s.mustSucceed("kubectl create namespace before")
 				backUpAsInTheNotes(s, old, install == "systemd")
-				s.works("kubectl create namespace after")
+				s.mustSucceed("kubectl create namespace after")
 				restoreAsInTheNotes(s, old, install == "systemd")
 
-				namespaces := s.works("sleep 120; kubectl get namespaces")
+				namespaces := s.mustSucceed("sleep 120; kubectl get namespaces")
 				require.Contains(t, namespaces, "before")
 				require.NotContains(t, namespaces, "after")
 			})
@@ -232,86 +232,86 @@ func TestCourseNotesBackUpAndRestore(t *testing.T) {
 }
 
 func backUpAsInTheNotes(s *student, old, systemd bool) {
-	s.works("kubectl get all --all-namespaces -o yaml > all-resources.yaml")
-	require.Contains(s.t, s.follows("etcd.service --data-dir", 127, "command not found"), "--data-dir=/var/lib/etcd")
+	s.mustSucceed("kubectl get all --all-namespaces -o yaml > all-resources.yaml")
+	require.Contains(s.t, s.followAdvice("etcd.service --data-dir", 127, "command not found"), "--data-dir=/var/lib/etcd")
 
 	if old {
-		s.follows(notesSave, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
+		s.followAdvice(notesSave, 5, "Error:  rpc error: code = Unavailable desc = transport is closing")
 	} else {
-		s.follows(notesSave, hangs, "created temporary db file")
+		s.followAdvice(notesSave, exitInterrupted, "created temporary db file")
 	}
 
 	switch {
 	case systemd:
-		s.follows(notesSaveWithKubeadm, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
+		s.followAdvice(notesSaveWithKubeadm, 128, "open /etc/kubernetes/pki/etcd/server.crt: no such file or directory")
 	case old:
-		s.works(notesSaveWithKubeadm)
+		s.mustSucceed(notesSaveWithKubeadm)
 	default:
-		s.follows(notesSaveWithKubeadm, hangs, "brackets")
+		s.followAdvice(notesSaveWithKubeadm, exitInterrupted, "brackets")
 	}
 
-	s.follows(notesEndpoint, 1, "Error: unknown flag: --endpoint\n")
+	s.followAdvice(notesEndpoint, 1, "Error: unknown flag: --endpoint\n")
 	if systemd {
-		s.works(notesEndpoints)
+		s.mustSucceed(notesEndpoints)
 	} else {
-		s.follows(notesEndpoints, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
+		s.followAdvice(notesEndpoints, 128, "open /etc/etcd/etcd-server.crt: no such file or directory")
 	}
 }
 
 func restoreAsInTheNotes(s *student, old, systemd bool) {
 	const stop = "service kube-apiserver stop  #   before the restore"
 	if systemd {
-		s.works(stop)
+		s.mustSucceed(stop)
 	} else {
-		s.follows(stop, 5, "Failed to stop kube-apiserver.service: Unit kube-apiserver.service not loaded.")
+		s.followAdvice(stop, 5, "Failed to stop kube-apiserver.service: Unit kube-apiserver.service not loaded.")
 	}
 	exit, _, _ := s.enter("sleep 90; kubectl get namespaces")
 	require.NotZero(s.t, exit, "the API server has stopped")
 
-	s.follows(notesRestoreLine1, 1, "is not a valid flag")
-	s.advised(notesRestoreLine2, 127, "bash: --initial-cluster: command not found")
-	s.advised(notesRestoreLine3, 127, "bash: --initial-cluster-token: command not found")
+	s.followAdvice(notesRestoreLine1, 1, "is not a valid flag")
+	s.mustGetAdvice(notesRestoreLine2, 127, "bash: --initial-cluster: command not found")
+	s.mustGetAdvice(notesRestoreLine3, 127, "bash: --initial-cluster-token: command not found")
 
 	// Even with the right program and without the comments, the member list is still invalid.
 	members := " snapshot restore snapshot.db --data-dir /var/lib/etcd-members " + notesMembers
 	const noScheme = "URL scheme must be http, https, unix, or unixs: \n"
-	s.works(notesVariables)
+	s.mustSucceed(notesVariables)
 	if old {
-		s.follows("ETCDCTL_API=3 etcdctl"+members, 128, "Error:  "+noScheme)
-		s.follows(notesSecondRestore, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
+		s.followAdvice("ETCDCTL_API=3 etcdctl"+members, 128, "Error:  "+noScheme)
+		s.followAdvice(notesSecondRestore, 3, "open /tmp/snapshot-pre-boot.db: no such file or directory")
 	} else {
-		s.follows("etcdutl"+members, 1, "Error: "+noScheme)
-		s.follows(notesSecondRestore, 1, "Error: unknown flag: --name")
+		s.followAdvice("etcdutl"+members, 1, "Error: "+noScheme)
+		s.followAdvice(notesSecondRestore, 1, "Error: unknown flag: --name")
 	}
 
 	// Each installation type uses a different one of the two restored data directories.
 	if systemd {
-		s.works("sed -i 's#--data-dir=/var/lib/etcd#--data-dir=/var/lib/etcd-from-backup " +
+		s.mustSucceed("sed -i 's#--data-dir=/var/lib/etcd#--data-dir=/var/lib/etcd-from-backup " +
 			"--initial-cluster-token=new-token#' /etc/systemd/system/etcd.service")
-		s.works("systemctl daemon-reload")
-		s.works("service etcd restart")
+		s.mustSucceed("systemctl daemon-reload")
+		s.mustSucceed("service etcd restart")
 	} else {
-		s.works("sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-new#' /etc/kubernetes/manifests/etcd.yaml")
-		s.works("systemctl daemon-reload")
-		s.follows("service etcd restart", 5, "Failed to restart etcd.service: Unit etcd.service not found.")
+		s.mustSucceed("sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-new#' /etc/kubernetes/manifests/etcd.yaml")
+		s.mustSucceed("systemctl daemon-reload")
+		s.followAdvice("service etcd restart", 5, "Failed to restart etcd.service: Unit etcd.service not found.")
 	}
-	s.follows("service kube-api-service restart", 5, "Unit kube-api-service.service not found.")
+	s.followAdvice("service kube-api-service restart", 5, "Unit kube-api-service.service not found.")
 }
 
 func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 	s := newStudent(t, "kubernetes: v1.13, topology: single, workers: 1")
-	s.follows(notesSave, 2, "connection refused") // the admin machine does not run etcd
-	s.follows("systemctl status apiserver", 4, "could not be found")
-	s.on("cp-1")
-	restore := s.advised("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")
-	s.follows("etcdctl snapshot save v2.db", 3, "No help topic for 'snapshot'")
-	s.works(restore)
-	s.follows("etcdutl snapshot restore v2.db --data-dir one", 127, "command not found")
-	s.follows("etcd snapshot save server.db", 1, "'snapshot' is not a valid flag")
-	s.follows("ETCDCTL_API=3 etcdctl --ca-cert /etc/kubernetes/pki/etcd/ca.crt endpoint health", 1, "unknown flag")
-	s.follows("systemctl restart kublet", 5, "not found")
-	s.works("export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt")
-	s.follows("etcdctl member list", 128, "no such file or directory")
+	s.followAdvice(notesSave, 2, "connection refused") // the admin machine does not run etcd
+	s.followAdvice("systemctl status apiserver", 4, "could not be found")
+	s.loginTo("cp-1")
+	restore := s.mustGetAdvice("etcd snapshot restore v2.db", 1, "you must first save or copy a snapshot to v2.db on cp-1")
+	s.followAdvice("etcdctl snapshot save v2.db", 3, "No help topic for 'snapshot'")
+	s.mustSucceed(restore)
+	s.followAdvice("etcdutl snapshot restore v2.db --data-dir one", 127, "command not found")
+	s.followAdvice("etcd snapshot save server.db", 1, "'snapshot' is not a valid flag")
+	s.followAdvice("ETCDCTL_API=3 etcdctl --ca-cert /etc/kubernetes/pki/etcd/ca.crt endpoint health", 1, "unknown flag")
+	s.followAdvice("systemctl restart kublet", 5, "not found")
+	s.mustSucceed("export ETCDCTL_API=3 ETCDCTL_CACERT=/etc/etcd/ca.crt")
+	s.followAdvice("etcdctl member list", 128, "no such file or directory")
 
 	exit, _, advice := s.enter("systemctl restart nginx")
 	require.Equal(t, 5, exit)
@@ -320,12 +320,12 @@ func TestEtcdAdviceFitsSimilarMistakes(t *testing.T) {
 
 func TestRestoreAdviceNamesAllMembers(t *testing.T) {
 	s := newStudent(t, "controlPlanes: 3, workers: 1")
-	s.on("cp-2")
-	s.follows(notesSave, hangs, "")
-	instead := s.advised("etcdctl snapshot restore snapshot.db", 0, "Manages etcd node snapshots")
+	s.loginTo("cp-2")
+	s.followAdvice(notesSave, exitInterrupted, "")
+	instead := s.mustGetAdvice("etcdctl snapshot restore snapshot.db", 0, "Manages etcd node snapshots")
 	require.Contains(t, instead, "--name=cp-2 ")
 	for member := 1; member <= 3; member++ {
 		require.Contains(t, instead, fmt.Sprintf("cp-%d=https://cp-%[1]d:2380", member))
 	}
-	s.works(instead)
+	s.mustSucceed(instead)
 }

@@ -16,7 +16,7 @@ import (
 // (40s, or 50s from v1.32) after its last heartbeat was seen. Up to v1.12, pods are deleted five minutes after that
 // heartbeat, without a NoExecute taint. Later releases delete them five minutes after the taint, which up to v1.33 is
 // added one tick after NotReady.
-func TestDeadWorkersPodsGoWhenTheirReleaseSays(t *testing.T) {
+func TestEvictionTimingFromDeadWorkerMatchesRelease(t *testing.T) {
 	for _, c := range []struct {
 		minors  []int
 		grace   float64
@@ -32,7 +32,7 @@ func TestDeadWorkersPodsGoWhenTheirReleaseSays(t *testing.T) {
 	} {
 		for _, minor := range c.minors {
 			name := fmt.Sprintf("v1.%d", minor)
-			_, result, err := runner.Play(parsePlayed(t, "table.yaml", fmt.Sprintf(`ksim: 1
+			_, result, err := runner.Execute(parseScenario(t, "table.yaml", fmt.Sprintf(`ksim: 1
 name: table
 duration: 7m30s
 cluster: {kubernetes: %s, topology: single, workers: 3}

@@ -19,16 +19,16 @@ var fieldSeeds = flag.Uint64("seeds", 1, "how many seeds TestFieldInputs and Tes
 // Each file in testdata/field is a minimal input on which ksim was once wrong, with the correct result in its
 // expectations and outputs. It must pass with any seed, and with each extra parameter set listed in a `# also:
 // name=value name=value` comment.
-func TestFieldInputs(t *testing.T) { playFolder(t, "testdata/field", 6) }
+func TestFieldInputs(t *testing.T) { runScenariosIn(t, "testdata/field", 6) }
 
 // Each file in testdata/reports reproduces a public incident report from docs/trials/reports.md and expects the
 // reported behavior. A file with a `# differs: why` comment must fail, so that the page is updated once ksim matches
 // the report.
-func TestPublicReports(t *testing.T) { playFolder(t, "testdata/reports", 10) }
+func TestPublicReports(t *testing.T) { runScenariosIn(t, "testdata/reports", 10) }
 
 const differsComment = "\n# differs: "
 
-func TestThePageOfReportsSaysWhichDiffer(t *testing.T) {
+func TestReportsPageListsDifferingReports(t *testing.T) {
 	page, err := os.ReadFile("../../docs/trials/reports.md")
 	require.NoError(t, err)
 	row := regexp.MustCompile(`(?m)^\| \[\d+\]\(\.\./\.\./test/scenarios/(.+?)\).*\| (.+) \|$`)
@@ -43,7 +43,7 @@ func TestThePageOfReportsSaysWhichDiffer(t *testing.T) {
 
 // runScenariosIn runs the scenarios in a directory. Unless KSIM_TESTS=all is set, it runs only about one in oneOf of
 // them.
-func playFolder(t *testing.T, folder string, oneOf uint32) {
+func runScenariosIn(t *testing.T, folder string, oneOf uint32) {
 	files, err := filepath.Glob(folder + "/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -54,13 +54,13 @@ func playFolder(t *testing.T, folder string, oneOf uint32) {
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
 			if strings.Contains(string(text), differsComment) {
-				require.NotEmpty(t, failures(playSeed(t, file, 0)), "it replays as reported now")
+				require.NotEmpty(t, failedExpectations(runWithSeed(t, file, 0)), "it replays as reported now")
 				return
 			}
-			playRecorded(t, file, *fieldSeeds)
+			requirePassesWithSeeds(t, file, *fieldSeeds)
 			for line := range strings.Lines(string(text)) {
 				if params, ok := strings.CutPrefix(strings.TrimSpace(line), "# also: "); ok {
-					playRecorded(t, file, 1, paramsOf(t, params)...)
+					requirePassesWithSeeds(t, file, 1, paramsOf(t, params)...)
 				}
 			}
 		})

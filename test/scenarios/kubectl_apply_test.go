@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestKubectlApplyOnTheServerMeetsOtherOwners(t *testing.T) {
+func TestServerSideApplyDetectsFieldConflicts(t *testing.T) {
 	apply := func(value, flags string) string {
 		return fmt.Sprintf(`echo '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "%s"}}' `+
 			`| kubectl apply -f - %s`, value, flags)
 	}
-	outputs := typed(t, "v1.36.0", apply("1", ""), apply("1", "--server-side"),
+	outputs := runCommands(t, "v1.36.0", apply("1", ""), apply("1", "--server-side"),
 		apply("2", "--server-side --field-manager=robot"),
 		apply("2", "--server-side --field-manager=robot --force-conflicts"),
 		"kubectl get configmap c -o jsonpath={.data.a}",
@@ -25,15 +25,15 @@ func TestKubectlApplyOnTheServerMeetsOtherOwners(t *testing.T) {
 	assert.Equal(t, "rolebinding.rbac.authorization.k8s.io/b created\n", outputs[5])
 }
 
-func TestKubectlSaysWhatIsNotModelled(t *testing.T) {
-	for _, output := range typed(t, "v1.36.0", "kubectl apply -k .",
+func TestKubectlReportsUnmodeledFeatures(t *testing.T) {
+	for _, output := range runCommands(t, "v1.36.0", "kubectl apply -k .",
 		"kubectl explain pods -o plaintext-openapiv2", "kubectl explain crd") {
 		assert.Contains(t, output, "is not modelled by ksim")
 	}
 }
 
 func TestKubectlTakesFlagsBeforeItsVerb(t *testing.T) {
-	for _, output := range typed(t, "v1.36.0", "kubectl -n=kube-system get pods", "kubectl -nkube-system get pods",
+	for _, output := range runCommands(t, "v1.36.0", "kubectl -n=kube-system get pods", "kubectl -nkube-system get pods",
 		"kubectl -n kube-system get pods", "kubectl --namespace=kube-system get pods") {
 		assert.Contains(t, output, "kube-scheduler-")
 	}

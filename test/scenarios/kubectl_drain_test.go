@@ -14,7 +14,7 @@ import (
 
 // runCommands runs commands in sequence on a cluster of the given release, which has a DaemonSet and a bare pod on
 // worker-1. It returns each command's stdout followed by its stderr, with random name suffixes replaced by X.
-func typed(t *testing.T, release string, commands ...string) []string {
+func runCommands(t *testing.T, release string, commands ...string) []string {
 	t.Helper()
 	text := strings.Builder{}
 	fmt.Fprintf(&text, `ksim: 1
@@ -38,7 +38,7 @@ steps:
 	}
 	s, err := scenario.Parse(scenario.Source{Name: "typed.yaml", Data: []byte(text.String())})
 	require.NoError(t, err)
-	_, result, err := runner.Play(s, runner.Options{Quiet: true})
+	_, result, err := runner.Execute(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	random := regexp.MustCompile(`agent-[a-z0-9]{5}\b`)
 	var said []string
@@ -49,7 +49,7 @@ steps:
 	return said
 }
 
-func TestDrainSpeaksAsInItsRelease(t *testing.T) {
+func TestDrainOutputMatchesRelease(t *testing.T) {
 	const unmanaged = "ods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet"
 	for release, says := range map[string][2]string{
 		"v1.13": {
@@ -78,29 +78,29 @@ func TestDrainSpeaksAsInItsRelease(t *testing.T) {
 				"default/bare\n",
 		},
 	} {
-		said := typed(t, release, "kubectl drain worker-1", "kubectl drain worker-1 --ignore-daemonsets --force")
+		said := runCommands(t, release, "kubectl drain worker-1", "kubectl drain worker-1 --ignore-daemonsets --force")
 		require.Equal(t, says[:], said, release)
 	}
 }
 
-func TestFlagsOfDrainComeAndGo(t *testing.T) {
+func TestDrainFlagsDependOnRelease(t *testing.T) {
 	const unknown = "error: unknown flag: --%s\nSee 'kubectl drain --help' for usage.\n"
 	const old, now = "kubectl drain worker-2 --ignore-daemonsets --delete-local-data",
 		"kubectl drain worker-2 --ignore-daemonsets --delete-emptydir-data"
-	said := typed(t, "v1.19", old, now)
+	said := runCommands(t, "v1.19", old, now)
 	require.Contains(t, said[0], "node/worker-2 drained")
 	require.Equal(t, fmt.Sprintf(unknown, "delete-emptydir-data"), said[1])
-	said = typed(t, "v1.30", old, now)
+	said = runCommands(t, "v1.30", old, now)
 	require.Contains(t, said[0], "Flag --delete-local-data has been deprecated, This option is deprecated and will be "+
 		"deleted. Use --delete-emptydir-data.\n")
 	require.Contains(t, said[1], "node/worker-2 drained")
-	said = typed(t, "v1.31", old, now)
+	said = runCommands(t, "v1.31", old, now)
 	require.Equal(t, fmt.Sprintf(unknown, "delete-local-data"), said[0])
 	require.Contains(t, said[1], "node/worker-2 drained")
 }
 
 func TestSeveralNodesAreDrainedOneAfterTheOther(t *testing.T) {
-	said := typed(t, "v1.36", "kubectl drain worker-1 worker-2 --ignore-daemonsets",
+	said := runCommands(t, "v1.36", "kubectl drain worker-1 worker-2 --ignore-daemonsets",
 		"kubectl uncordon -l kubernetes.io/os=linux", "kubectl drain --selector kubernetes.io/hostname=worker-2 --ignore-daemonsets",
 		"kubectl drain worker-2 --selector a=b", "kubectl drain pod/bare")
 	require.Equal(t, "node/worker-1 cordoned\nnode/worker-2 cordoned\nnode/worker-2 drained\n"+

@@ -74,7 +74,7 @@ steps:
 `
 
 // The expected outputs were recorded from the real kubectl v1.36.0. Names, ages and addresses are ignored.
-func TestKubectlSaysWhatKubectlSays(t *testing.T) {
+func TestKubectlOutputMatchesRealKubectl(t *testing.T) {
 	tests := []struct{ run, says string }{
 		{
 			"kubectl get nodes",
@@ -215,7 +215,7 @@ func TestKubectlSaysWhatKubectlSays(t *testing.T) {
 	}
 	s, err := scenario.Parse(scenario.Source{Name: "kubectl.yaml", Data: []byte(text.String())})
 	require.NoError(t, err)
-	_, result, err := runner.Play(s, runner.Options{Quiet: true})
+	_, result, err := runner.Execute(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	require.Len(t, result.Steps, len(tests))
 	ages := regexp.MustCompile(`\b\d+[smhd](\d+[smh])?\b`)

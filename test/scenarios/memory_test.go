@@ -17,22 +17,22 @@ import (
 
 // A terminated API server holds a copy of the whole cluster. If its timers or closed connections kept it reachable, a
 // session's memory would grow with every fault.
-func TestComponentsThatHaveEndedLeaveTheMemory(t *testing.T) {
+func TestTerminatedComponentsAreGarbageCollected(t *testing.T) {
 	thorough.Skip(t)
 	faults := []string{"crash cp-%d; sleep 30; fault start cp-%[1]d", "kill kube-apiserver@cp-%d", "kill etcd@cp-%d",
 		"crash worker-%d; sleep 30; fault start worker-%[1]d", "isolate cp-%d; sleep 30; fault heal", "kill kubelet@cp-%d",
 		"crash lb-1; sleep %d; fault start lb-1", "crash cp-1 cp-2; sleep %d; fault start cp-1 cp-2"}
-	r, err := runner.NewRun(parsePlayed(t, "t.yaml", `
+	r, err := runner.NewRun(parseScenario(t, "t.yaml", `
 ksim: 1
 name: t
 cluster: {controlPlanes: 3, workers: 3}
 duration: 5h
-`), runner.Options{Quiet: true})
+`), runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	defer r.Kernel.Close()
 	require.NoError(t, r.Prepare())
 	play := func(command string, d time.Duration) {
-		r.Type(command)
+		r.TypeCommand(command)
 		require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(d)))
 	}
 	views := map[*hardware.Process]weak.Pointer[byte]{}

@@ -20,17 +20,17 @@ import (
 // These tests create hundreds of small clusters, and collecting garbage less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-const playedDir = "testdata/played"
+const scenarioDir = "testdata/played"
 
-func parsePlayed(t *testing.T, name, text string, set ...scenario.Param) *scenario.Scenario {
+func parseScenario(t *testing.T, name, text string, set ...scenario.Param) *scenario.Scenario {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: name, Data: []byte(text),
-		Open: func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(playedDir, path)) }}, set...)
+		Open: func(path string) ([]byte, error) { return os.ReadFile(filepath.Join(scenarioDir, path)) }}, set...)
 	require.NoError(t, err)
 	return s
 }
 
-func failures(r *runner.Result) []string {
+func failedExpectations(r *runner.Result) []string {
 	var failed []string
 	for _, e := range r.Expectations {
 		if e.Verdict != runner.Pass {
@@ -43,7 +43,7 @@ func failures(r *runner.Result) []string {
 // These scenario files were written from the format documentation alone, by someone who knows Kubernetes but not ksim.
 // Each one must pass its own expectations on a full cluster.
 func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
-	files, err := filepath.Glob(playedDir + "/*.yaml")
+	files, err := filepath.Glob(scenarioDir + "/*.yaml")
 	require.NoError(t, err)
 	for _, file := range files {
 		name := filepath.Base(file)
@@ -55,9 +55,9 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			_, result, err := runner.Play(parsePlayed(t, name, string(text)), runner.Options{})
+			_, result, err := runner.Execute(parseScenario(t, name, string(text)), runner.Options{})
 			require.NoError(t, err)
-			require.Empty(t, failures(result))
+			require.Empty(t, failedExpectations(result))
 			known := map[uint64]bool{0: true}
 			for _, e := range result.Events {
 				require.True(t, known[e.Cause], "the cause of event %d, %s, should be there", e.Seq, e.Object)
@@ -70,7 +70,7 @@ func TestScenariosWrittenFromTheFormatAloneRunAsMeant(t *testing.T) {
 // In an idle cluster of any release, nothing restarts, loses its leader Lease or moves.
 func TestEveryReleaseIsSteady(t *testing.T) {
 	for minor := 11; minor <= 38; minor++ {
-		s := parsePlayed(t, "steady.yaml", fmt.Sprintf(`ksim: 1
+		s := parseScenario(t, "steady.yaml", fmt.Sprintf(`ksim: 1
 name: steady
 duration: 3m
 cluster: {kubernetes: v1.%d, topology: single, workers: 2}
@@ -82,9 +82,9 @@ expect:
   - {name: nodes, always: 'nodes.all(n, nodes[n].ready == "True")'}
   - {name: pods, always: 'podsOf("dep").ready().size() == 3'}
 `, minor))
-		_, result, err := runner.Play(s, runner.Options{})
+		_, result, err := runner.Execute(s, runner.Options{})
 		require.NoError(t, err, s.Spec.Kubernetes)
-		require.Empty(t, failures(result), s.Spec.Kubernetes)
+		require.Empty(t, failedExpectations(result), s.Spec.Kubernetes)
 		for _, e := range result.Events {
 			kind, _, _ := strings.Cut(e.Object, "/")
 			require.False(t, e.T > runner.Seconds(90*time.Second) && slices.Contains([]string{"lease", "endpoints", "node"}, kind),
@@ -95,8 +95,8 @@ expect:
 
 // The phase of the cluster's control loops relative to a scenario's steps must depend on the seed, and not be fixed by
 // the startup sequence.
-func TestDetectionOfADeathSpreadsOverTheMonitorsPeriod(t *testing.T) {
-	s := parsePlayed(t, "death.yaml", `ksim: 1
+func TestNodeFailureDetectionTimeVariesWithSeed(t *testing.T) {
+	s := parseScenario(t, "death.yaml", `ksim: 1
 name: death
 duration: 2m30s
 cluster: {topology: single, workers: 1}
@@ -105,9 +105,9 @@ expect: [{name: noticed, eventually: 'nodes["worker-1"].ready == "Unknown"', bet
 `)
 	phases := map[time.Duration]bool{}
 	for seed := range uint64(24) {
-		_, result, err := runner.Play(s, runner.Options{Seed: &seed})
+		_, result, err := runner.Execute(s, runner.Options{Seed: &seed})
 		require.NoError(t, err)
-		require.Empty(t, failures(result))
+		require.Empty(t, failedExpectations(result))
 		at := result.Expectations[0].T
 		phases[at%(5*time.Second)/time.Second] = true
 	}
@@ -116,7 +116,7 @@ expect: [{name: noticed, eventually: 'nodes["worker-1"].ready == "Unknown"', bet
 
 // Requests that were in flight when their machine crashed are discarded, and traffic is counted again after it boots.
 func TestTrafficGoesOnAfterItsMachineWasRebooted(t *testing.T) {
-	s := parsePlayed(t, "rebooted.yaml", `ksim: 1
+	s := parseScenario(t, "rebooted.yaml", `ksim: 1
 name: rebooted
 duration: 4m
 cluster: {topology: single, workers: 2}
@@ -126,9 +126,9 @@ steps:
   - {name: crash, at: 40s, run: fault crash worker-1; fault heal; fault start worker-1}
 expect: [{name: answered, finally: 'traffic["reads"].up'}]
 `)
-	_, result, err := runner.Play(s, runner.Options{})
+	_, result, err := runner.Execute(s, runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(result))
-	require.Len(t, result.Traffic[0].Spells, 1)
-	require.False(t, result.Traffic[0].Spells[0].Open, "the trouble is over")
+	require.Empty(t, failedExpectations(result))
+	require.Len(t, result.Traffic[0].Outages, 1)
+	require.False(t, result.Traffic[0].Outages[0].Ongoing, "the trouble is over")
 }

@@ -19,7 +19,7 @@ var cutAll = flag.Bool("cut", false, "cut the power after every built-in scenari
 
 // maxUnsyncedAge is the age up to which a file can be lost in a power cut: dirty pages expire after 30s, writeback runs
 // every 5s, and the journal commit takes another 5s.
-const young = 40 * time.Second
+const maxUnsyncedAge = 40 * time.Second
 
 // settledFiles returns the contents of a machine's files that have not been modified after until. It skips logs, etcd's
 // data and in-memory files.
@@ -40,13 +40,13 @@ func settledFiles(m *hardware.Machine, until sim.Time) map[string]string {
 
 // adminProcedures lists the scenarios in which an administrator changes files on machines: an upgrade, certificate
 // renewal, a node join, an etcd member replacement and a backup restore.
-var procedures = []string{"only-master", "expired-certificates", "second-master", "replace-member", "restore-etcd"}
+var adminProcedures = []string{"only-master", "expired-certificates", "second-master", "replace-member", "restore-etcd"}
 
 // An administrator's changes from a minute ago (certificates, manifests, configuration and packages) survive a power
 // cut on all machines, and the control plane recovers.
-func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
+func TestMinuteOldChangesSurvivePowerCut(t *testing.T) {
 	thorough.Skip(t)
-	names := procedures
+	names := adminProcedures
 	if *cutAll {
 		names = scenario.Builtins()
 	}
@@ -57,14 +57,14 @@ func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
 			require.NoError(t, err)
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)
-			r, err := runner.NewRun(s, runner.Options{Quiet: true})
+			r, err := runner.NewRun(s, runner.Options{OmitEvents: true})
 			require.NoError(t, err)
 			defer r.Kernel.Close()
 			require.NoError(t, r.Prepare())
-			require.NoError(t, r.PlaySteps())
+			require.NoError(t, r.RunSteps())
 			require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(time.Minute)))
 			ready := readyServers(r)
-			cutEverything(t, r)
+			powerCycleAll(t, r)
 			require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(15*time.Minute)))
 			if name != "learner" { // in that scenario, one of two etcd members was started but not enabled
 				require.GreaterOrEqual(t, readyServers(r), ready, "API servers")
@@ -73,7 +73,7 @@ func TestNothingThatWasDoneAMinuteAgoIsLostInAPowerCut(t *testing.T) {
 	}
 }
 
-func readyServers(r *runner.Run) (n int) {
+func readyServers(r *runner.ScenarioRun) (n int) {
 	for _, server := range r.Cluster.World().APIReady() {
 		if server.Ready {
 			n++
@@ -83,9 +83,9 @@ func readyServers(r *runner.Run) (n int) {
 }
 
 // powerCycleAll briefly cuts the power of every machine, and checks that its settled files survive.
-func cutEverything(t *testing.T, r *runner.Run) {
+func powerCycleAll(t *testing.T, r *runner.ScenarioRun) {
 	t.Helper()
-	until := r.Kernel.Now().Add(-young)
+	until := r.Kernel.Now().Add(-maxUnsyncedAge)
 	for _, machine := range r.Cluster.World().Machines() {
 		m := r.Cluster.Machine(machine.Name)
 		before := settledFiles(m, until)

@@ -32,37 +32,37 @@ var recordedShown = flag.String("recorded", "", "show how the commands of this r
 // of day, and a file next to it holds each command's output if that was kept. files/ holds the contents of the home
 // directory.
 type recording struct {
-	about   string // a human-readable description of the recording
-	dir     string // the recording's directory, or a single file that holds all of it
-	files   string // the directory with the home directory's files; "" means files/ in dir
-	cluster string
-	seed    uint64
-	setup   string                // a script that makes the simulated cluster match the recorded one
-	pauses  map[int]time.Duration // extra delays before commands, by command number
-	between map[int]string        // unrecorded commands that must run first, by command number
-	apart   *regexp.Regexp        // matches commands whose output cannot be the same on a full cluster
-	parts   []recordedPart        // command groups; each command belongs to the first one that matches
-	reached map[string]int        // the minimum number of matching outputs per group; may only increase
+	description   string // a human-readable description of the recording
+	dir           string // the recording's directory, or a single file that holds all of it
+	files         string // the directory with the home directory's files; "" means files/ in dir
+	cluster       string
+	seed          uint64
+	setup         string                // a script that makes the simulated cluster match the recorded one
+	pauses        map[int]time.Duration // extra delays before commands, by command number
+	extraCommands map[int]string        // unrecorded commands that must run first, by command number
+	excluded      *regexp.Regexp        // matches commands whose output cannot be the same on a full cluster
+	groups        []commandGroup        // command groups; each command belongs to the first one that matches
+	minMatches    map[string]int        // the minimum number of matching outputs per group; may only increase
 }
 
-type recordedPart struct {
+type commandGroup struct {
 	name     string
 	commands *regexp.Regexp
 }
 
 // recordedCommand is one command of a recording, with its output.
-type recorded struct {
+type recordedCommand struct {
 	number        int
 	at            time.Duration // the time since midnight; 0 if it was not recorded
 	file, command string
-	said          string // the normalized output and exit status; "" if the output was not kept
+	output        string // the normalized output and exit status; "" if the output was not kept
 }
 
 func kubectlRecording() recording {
 	return recording{
-		about: "kubectl v1.36 with a whole cluster",
-		dir:   "testdata/recorded/kubectl",
-		seed:  81, // with this seed, the bare pods land on the same nodes as in the recording
+		description: "kubectl v1.36 with a whole cluster",
+		dir:         "testdata/recorded/kubectl",
+		seed:        81, // with this seed, the bare pods land on the same nodes as in the recording
 		cluster: "{topology: single, zones: [a, b, c], workers: [{name: worker-1, memory: 8Gi}, " +
 			"{name: worker-2, memory: 8Gi}, {name: worker-3, memory: 8Gi}, {name: worker-4, memory: 8Gi}]}",
 		// The recording used stub kubelets that emitted no Events of their own.
@@ -73,7 +73,7 @@ func kubectlRecording() recording {
 			1: 4 * time.Minute, 10: time.Minute, 303: 2 * time.Second, 451: 15 * time.Second, 454: 4 * time.Second,
 			458: 4 * time.Second, 463: 30 * time.Second, 477: 10 * time.Second, 480: 30 * time.Second,
 		},
-		between: map[int]string{
+		extraCommands: map[int]string{
 			211: "kubectl create configmap plain --from-literal=a=1",
 			399: "kubectl delete pods -l app=legacy --wait=false; kubectl delete job one; kubectl delete cronjob cj; " +
 				"kubectl delete hpa web; kubectl apply -f manifests.yaml; sleep 8",
@@ -92,13 +92,13 @@ func kubectlRecording() recording {
 		},
 		// The recorded control plane ran outside the cluster, so kube-system was empty. Pod placement among equal nodes is
 		// also arbitrary.
-		apart: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
-		parts: []recordedPart{
+		excluded: regexp.MustCompile(`-n kube-system$|get pods -A$|describe node cp-1|field-selector spec.nodeName=worker-1$`),
+		groups: []commandGroup{
 			{"writing", regexp.MustCompile(`^(kubectl(-1\.32)? |.*; *kubectl )(apply|diff|create|delete|replace|patch|run|` +
 				`expose|label|annotate|taint|scale|rollout|set|autoscale|edit|cordon|uncordon|drain|wait)\b`)},
 			{"reading", regexp.MustCompile("")},
 		},
-		reached: kubectlReached,
+		minMatches: kubectlMinMatches,
 	}
 }
 
@@ -106,18 +106,18 @@ func kubectlRecording() recording {
 // deleted.
 func deadNodeRecording() recording {
 	r := kubectlRecording()
-	r.about, r.dir = "kubectl v1.36 while a worker is dead", "testdata/recorded/kubectl-dead-node"
+	r.description, r.dir = "kubectl v1.36 while a worker is dead", "testdata/recorded/kubectl-dead-node"
 	r.seed = 74 // with this seed, pods with at most one feasible node are placed as in the recording
 	r.setup = "kubectl apply -f manifests.yaml; sleep 45"
 	// Compared with the recording, a dead node is detected a few seconds later and a machine takes longer to boot.
 	r.pauses = map[int]time.Duration{36: 10 * time.Second, 70: 40 * time.Second}
-	r.between = map[int]string{
+	r.extraCommands = map[int]string{
 		5:  "fault crash worker-4",
 		70: "fault start worker-4",
 		76: "fault crash worker-3",
 		79: "kubectl uncordon worker-4",
 	}
-	r.reached = map[string]int{"reading": 46, "writing": 4}
+	r.minMatches = map[string]int{"reading": 46, "writing": 4}
 	return r
 }
 
@@ -125,26 +125,26 @@ func deadNodeRecording() recording {
 // flags and files.
 func offlineRecording() recording {
 	r := kubectlRecording()
-	r.about, r.dir = "kubectl v1.33 without a server", "testdata/recorded/kubectl-offline.txt"
+	r.description, r.dir = "kubectl v1.33 without a server", "testdata/recorded/kubectl-offline.txt"
 	r.files = "testdata/recorded/kubectl-offline"
 	r.cluster = "{topology: single, workers: 1}"
 	// The recorded kubeconfig had a token and no certificates.
 	r.setup = "sed -i '/-data: /d' ~/.kube/config; kubectl config set-credentials kubernetes-admin --token=abc"
-	r.pauses, r.between = nil, nil
-	r.apart = regexp.MustCompile("^$")
-	r.reached = map[string]int{"reading": 411}
+	r.pauses, r.extraCommands = nil, nil
+	r.excluded = regexp.MustCompile("^$")
+	r.minMatches = map[string]int{"reading": 411}
 	return r
 }
 
 // kubectlMinMatches is the number of recorded outputs per group that must match. These numbers may only increase.
-var kubectlReached = map[string]int{
+var kubectlMinMatches = map[string]int{
 	"reading": 147,
 	"writing": 161,
 }
 
 // simulationWarning matches the warnings that only ksim prints: that an object is only stored, or that a command is not
 // simulated.
-var onlyStored = regexp.MustCompile(`(?m)^Warning: ksim (only stores|does not run) .*\n`)
+var simulationWarning = regexp.MustCompile(`(?m)^Warning: ksim (only stores|does not run) .*\n`)
 
 // The simulated programs must produce the same stdout, stderr and exit status as the recorded real ones, apart from
 // names, ages, addresses, IDs and sizes.
@@ -153,31 +153,31 @@ func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 		t.Run(filepath.Base(r.dir), func(t *testing.T) {
 			equal, all := map[string]int{}, map[string]int{}
 			var differ []string
-			said := r.play(t)
+			said := r.replay(t)
 			for i, c := range r.read(t) {
-				if c.said == "" || r.apart.MatchString(c.command) {
+				if c.output == "" || r.excluded.MatchString(c.command) {
 					continue
 				}
-				at := slices.IndexFunc(r.parts, func(p recordedPart) bool { return p.commands.MatchString(c.command) })
-				part := r.parts[at].name
+				at := slices.IndexFunc(r.groups, func(p commandGroup) bool { return p.commands.MatchString(c.command) })
+				part := r.groups[at].name
 				all[part]++
-				said[i] = onlyStored.ReplaceAllString(said[i], "")
-				if said[i] == c.said {
+				said[i] = simulationWarning.ReplaceAllString(said[i], "")
+				if said[i] == c.output {
 					equal[part]++
 					continue
 				}
 				differ = append(differ, fmt.Sprintf("%-8s %s: %s", part, c.file, c.command))
 				if inRange(c.number) {
-					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.said), "simulated", []byte(said[i])))
+					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said[i])))
 				}
 			}
 			if *recordedShown != "" {
 				t.Logf("these differ:\n%s", strings.Join(differ, "\n"))
 			}
-			for _, p := range r.parts {
+			for _, p := range r.groups {
 				t.Logf("%s: %d of %d recorded outputs are equal, %d %%", p.name, equal[p.name], all[p.name],
 					100*equal[p.name]/max(all[p.name], 1))
-				require.GreaterOrEqual(t, equal[p.name], r.reached[p.name], "more were equal before; -recorded all shows them")
+				require.GreaterOrEqual(t, equal[p.name], r.minMatches[p.name], "more were equal before; -recorded all shows them")
 			}
 		})
 	}
@@ -196,15 +196,15 @@ func inRange(n int) bool {
 	return err == nil && first <= n && n <= last
 }
 
-func (r recording) read(t *testing.T) []recorded {
+func (r recording) read(t *testing.T) []recordedCommand {
 	if strings.HasSuffix(r.dir, ".txt") {
 		return readSession(t, r.dir)
 	}
 	index, err := os.ReadFile(filepath.Join(r.dir, "index.tsv"))
 	require.NoError(t, err)
-	var all []recorded
+	var all []recordedCommand
 	for i, line := range strings.Split(strings.TrimSpace(string(index)), "\n") {
-		c := recorded{number: i + 1}
+		c := recordedCommand{number: i + 1}
 		if clock, rest, _ := strings.Cut(line, "\t"); strings.Contains(clock, ":") {
 			at, err := time.Parse(time.TimeOnly, clock)
 			require.NoError(t, err)
@@ -214,7 +214,7 @@ func (r recording) read(t *testing.T) []recorded {
 		c.file, c.command = columns[0], columns[3]
 		if text, err := os.ReadFile(filepath.Join(r.dir, c.file)); err == nil {
 			_, output, _ := strings.Cut(string(text), "\n")
-			c.printed(output)
+			c.setOutput(output)
 		}
 		all = append(all, c)
 	}
@@ -222,33 +222,33 @@ func (r recording) read(t *testing.T) []recorded {
 }
 
 // readSession parses a single-file recording, in which each command starts with "$ " and is followed by its output.
-func readSession(t *testing.T, file string) []recorded {
+func readSession(t *testing.T, file string) []recordedCommand {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	var all []recorded
+	var all []recordedCommand
 	for i, part := range strings.Split("\n"+string(text), "\n$ ")[1:] {
 		command, output, _ := strings.Cut(part, "\n")
-		c := recorded{number: i + 1, file: fmt.Sprint(i + 1), command: command}
-		c.printed(output)
+		c := recordedCommand{number: i + 1, file: fmt.Sprint(i + 1), command: command}
+		c.setOutput(output)
 		all = append(all, c)
 	}
 	return all
 }
 
 // setOutput parses the recorded stdout, stderr and exit status, and stores them in normalized form.
-func (c *recorded) printed(text string) {
+func (c *recordedCommand) setOutput(text string) {
 	output, exit, _ := strings.Cut(text, "--- exit ")
 	stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
-	c.said = normalise(c.command, stdout, stderr, strings.TrimSpace(exit))
+	c.output = normalize(c.command, stdout, stderr, strings.TrimSpace(exit))
 }
 
 // replay runs the recorded commands on a simulated cluster, and returns the normalized output of each.
-func (r recording) play(t *testing.T) []string {
+func (r recording) replay(t *testing.T) []string {
 	text := "ksim: 1\nname: recorded\nduration: 1h\ncluster: " + r.cluster +
 		fmt.Sprintf("\nseed: %d", max(r.seed, 1))
 	s, err := scenario.Parse(scenario.Source{Name: "recorded.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	run, err := runner.NewRun(s, runner.Options{Quiet: true})
+	run, err := runner.NewRun(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	defer run.Kernel.Close()
 	files, err := filepath.Glob(filepath.Join(cmp.Or(r.files, r.dir+"/files"), "*"))
@@ -260,13 +260,13 @@ func (r recording) play(t *testing.T) []string {
 		require.NoError(t, disk.WriteFileSync(shell.Home+"/"+filepath.Base(file), text))
 	}
 	require.NoError(t, run.Prepare())
-	typist := &typist{run: run, session: shell.NewSession(run.Cluster, spec.Admin)}
+	typist := &commandRunner{run: run, session: shell.NewSession(run.Cluster, spec.Admin)}
 	_, err = typist.enter(r.setup, 0)
 	require.NoError(t, err)
 	var said []string
 	commands, start := r.read(t), run.Kernel.Now()
 	for _, c := range commands {
-		if before := r.between[c.number]; before != "" {
+		if before := r.extraCommands[c.number]; before != "" {
 			_, err := typist.enter(before, 0)
 			require.NoError(t, err, before)
 		}
@@ -278,26 +278,26 @@ func (r recording) play(t *testing.T) []string {
 		}
 		result, err := typist.enter(command, pause)
 		require.NoError(t, err, c.command)
-		said = append(said, normalise(c.command, result.Stdout, withoutAdvice(result.Stderr), strconv.Itoa(result.Exit)))
+		said = append(said, normalize(c.command, result.Stdout, withoutAdvice(result.Stderr), strconv.Itoa(result.Exit)))
 	}
 	return said
 }
 
 // commandRunner runs commands in a shell, one after another.
-type typist struct {
-	run     *runner.Run
+type commandRunner struct {
+	run     *runner.ScenarioRun
 	session *shell.Session
 }
 
 // enter waits for pause, runs a command and returns its result. A command that is still running after a minute is
 // abandoned, and a new shell is opened.
-func (y *typist) enter(command string, pause time.Duration) (shell.Result, error) {
+func (y *commandRunner) enter(command string, pause time.Duration) (shell.Result, error) {
 	kernel := y.run.Kernel
 	if err := kernel.RunUntil(kernel.Now().Add(pause)); err != nil {
 		return shell.Result{}, err
 	}
 	var result *shell.Result
-	kernel.Outside(func() {
+	kernel.RunExternal(func() {
 		y.session.Run(command).Then(y.run.Kernel.Root(), func(done shell.Result, _ error) { result = &done })
 	})
 	for deadline := kernel.Now().Add(time.Minute); result == nil; {
@@ -313,7 +313,7 @@ func (y *typist) enter(command string, pause time.Duration) (shell.Result, error
 }
 
 // normalizations replace the parts of an output that differ between clusters. They are applied in order.
-var differing = []struct {
+var normalizations = []struct {
 	what *regexp.Regexp
 	by   string
 }{
@@ -356,7 +356,7 @@ var differing = []struct {
 
 // sortParts sorts the parts of a text that separator delimits. If separator is a space, it sorts the words within each
 // line.
-func sorted(text, separator string) string {
+func sortParts(text, separator string) string {
 	if separator == " " {
 		lines := strings.Split(text, "\n")
 		for i, line := range lines {
@@ -371,14 +371,14 @@ func sorted(text, separator string) string {
 	return strings.Join(lines, "")
 }
 
-var generated = regexp.MustCompile(`^(\S+  )?\S+-X `)
+var generatedPodName = regexp.MustCompile(`^(\S+  )?\S+-X `)
 
 // sortSiblingPods sorts the table rows of each workload's pods, whose names, and therefore order, are random.
-func siblingsSorted(table string) string {
+func sortSiblingPods(table string) string {
 	lines := strings.SplitAfter(table, "\n")
 	for from := 0; from < len(lines); {
-		to, workload := from+1, generated.FindString(lines[from])
-		for workload != "" && to < len(lines) && generated.FindString(lines[to]) == workload {
+		to, workload := from+1, generatedPodName.FindString(lines[from])
+		for workload != "" && to < len(lines) && generatedPodName.FindString(lines[to]) == workload {
 			to++
 		}
 		slices.Sort(lines[from:to])
@@ -388,7 +388,7 @@ func siblingsSorted(table string) string {
 }
 
 // normalize makes a command's output comparable with its output on another cluster.
-func normalise(command, stdout, stderr, exit string) string {
+func normalize(command, stdout, stderr, exit string) string {
 	if stdout != "" && !strings.HasSuffix(stdout, "\n") {
 		stdout += "\n"
 	}
@@ -399,17 +399,17 @@ func normalise(command, stdout, stderr, exit string) string {
 		})
 		stdout = strings.Join(parts, "\n"+item)
 	}
-	for _, d := range differing {
+	for _, d := range normalizations {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}
 	if strings.Contains(command, "events") { // Events within the same second can appear in any order
-		stdout = sorted(stdout, "\n")
+		stdout = sortParts(stdout, "\n")
 	}
 	if strings.Contains(command, "kubectl drain") { // drain's output order depends on goroutines and map iteration
-		stdout, stderr = sorted(stdout, "\n"), sorted(sorted(stderr, " "), "\n")
+		stdout, stderr = sortParts(stdout, "\n"), sortParts(sortParts(stderr, " "), "\n")
 	}
 	if strings.Contains(command, " get ") && !strings.Contains(command, "--sort-by") {
-		stdout = siblingsSorted(stdout)
+		stdout = sortSiblingPods(stdout)
 	}
 	return stdout + "--- stderr\n" + stderr + "--- exit " + exit + "\n"
 }

@@ -29,7 +29,7 @@ func realCluster(t *testing.T) []byte {
 	return data
 }
 
-func oneByOne(n int, do func(int)) {
+func runSequentially(n int, do func(int)) {
 	for i := range n {
 		do(i)
 	}
@@ -37,9 +37,9 @@ func oneByOne(n int, do func(int)) {
 
 // TestImportedPodsKeepNamesAndNodes checks that a copy of a real cluster has the same pods on the same nodes without
 // restarts, and that its nodes have the same allocatable resources.
-func TestPodsStandWhereTheyStood(t *testing.T) {
+func TestImportedPodsKeepNamesAndNodes(t *testing.T) {
 	data := realCluster(t)
-	s, err := scenario.FromObjects([]scenario.Source{{Name: "cluster.yaml", Data: data}}, oneByOne)
+	s, err := scenario.FromObjects([]scenario.Source{{Name: "cluster.yaml", Data: data}}, runSequentially)
 	require.NoError(t, err)
 	assert.Empty(t, s.Warnings)
 	r, err := runner.NewRun(s, runner.Options{})

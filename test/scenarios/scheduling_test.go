@@ -10,25 +10,25 @@ import (
 )
 
 // requireScenarioPasses runs a scenario given as text, and requires that all its expectations hold.
-func playText(t *testing.T, text string) {
+func requireScenarioPasses(t *testing.T, text string) {
 	t.Helper()
-	s := parsePlayed(t, "test.yaml", text)
-	_, result, err := runner.Play(s, runner.Options{})
+	s := parseScenario(t, "test.yaml", text)
+	_, result, err := runner.Execute(s, runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(result), s.Spec.Kubernetes)
+	require.Empty(t, failedExpectations(result), s.Spec.Kubernetes)
 }
 
 // A pod is unschedulable because of spread constraints, until another pod is placed by hand. From v1.31 on, it is
 // requeued immediately. Earlier releases retry it at the periodic flush, after five minutes, or one minute up to v1.23.
 // Up to v1.17, the constraints are dropped.
-func TestFlushOfPendingPodsThroughTheReleases(t *testing.T) {
+func TestUnschedulablePodRetryMatchesRelease(t *testing.T) {
 	for _, tc := range []struct {
 		minor            int
 		refused          int
 		earliest, latest string
 	}{{17, 0, "10s", "13s"}, {18, 1, "70s", "110s"}, {23, 1, "70s", "110s"}, {24, 1, "310s", "350s"},
 		{30, 1, "310s", "350s"}, {31, 1, "30s", "33s"}, {36, 1, "30s", "33s"}} {
-		playText(t, fmt.Sprintf(`ksim: 1
+		requireScenarioPasses(t, fmt.Sprintf(`ksim: 1
 name: flush
 duration: 6m
 cluster: {kubernetes: v1.%d, install: systemd, topology: single, workers: 2}
@@ -71,7 +71,7 @@ expect:
 // In every release, no new pod is scheduled to a lost node, and replicas are spread over the remaining nodes.
 func TestNothingGoesToALostNodeInAnyRelease(t *testing.T) {
 	for _, minor := range []int{11, 12, 16, 17, 19, 20, 23, 28, 36} {
-		playText(t, fmt.Sprintf(`ksim: 1
+		requireScenarioPasses(t, fmt.Sprintf(`ksim: 1
 name: lost
 duration: 2m30s
 cluster: {kubernetes: v1.%d, topology: single, zones: [a, b, c], workers: 4}
@@ -89,13 +89,13 @@ expect:
 
 // While a preemption victim terminates, the preemptor may be retried many times. No other pod takes its place, and no
 // second victim is chosen.
-func TestPreemptionThroughTheReleases(t *testing.T) {
+func TestPreemptionWorksInEveryRelease(t *testing.T) {
 	for _, minor := range []int{11, 13, 14, 18, 19, 21, 24, 26, 28, 31, 32, 33, 35, 37} {
 		apiVersion := "v1"
 		if minor < 14 {
 			apiVersion = "v1beta1"
 		}
-		playText(t, fmt.Sprintf(`ksim: 1
+		requireScenarioPasses(t, fmt.Sprintf(`ksim: 1
 name: preempt
 duration: 1m30s
 cluster: {kubernetes: v1.%d, install: systemd, topology: single, workers: [{name: w1, cpu: 2}, {name: w2, cpu: 2}]}

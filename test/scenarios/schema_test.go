@@ -35,7 +35,7 @@ func TestSchemaKnowsEveryKeyOfTheFormat(t *testing.T) {
 
 // The schema must accept every file that the parser accepts, so that editors show no false errors. That includes a file
 // in which every typed value is a parameter.
-func TestSchemaAcceptsWhatTheParserDoes(t *testing.T) {
+func TestSchemaAcceptsEverythingTheParserAccepts(t *testing.T) {
 	texts := map[string]string{"parameters": `ksim: 1
 name: parameters
 params: {n: 3, yes: true, level: beginner, install: kubeadm, topology: stacked, check: /readyz, api: read, d: 5m}
@@ -52,7 +52,7 @@ cluster:
 traffic: [{name: r, api: "${api}"}]
 steps: [{run: "true", background: "${yes}", exit: "${n}"}]
 `, "balancer": "ksim: 1\nname: balancer\nparams: {balanced: true}\ncluster: {loadBalancer: \"${balanced}\"}\n"}
-	for _, pattern := range []string{"*.yaml", playedDir + "/*.yaml"} {
+	for _, pattern := range []string{"*.yaml", scenarioDir + "/*.yaml"} {
 		files, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		for _, file := range files {
@@ -63,16 +63,16 @@ steps: [{run: "true", background: "${yes}", exit: "${n}"}]
 			}
 		}
 	}
-	schema := inJSON(t, scenario.Schema())
+	schema := jsonRoundTrip(t, scenario.Schema())
 	for name, text := range texts { // any order: each file is checked independently
-		parsePlayed(t, name, text)
+		parseScenario(t, name, text)
 		var file any
 		require.NoError(t, yaml.Unmarshal([]byte(text), &file), name)
-		require.Empty(t, refused(schema, inJSON(t, file), ""), name)
+		require.Empty(t, schemaViolation(schema, jsonRoundTrip(t, file), ""), name)
 	}
 }
 
-func inJSON(t *testing.T, value any) (plain any) {
+func jsonRoundTrip(t *testing.T, value any) (plain any) {
 	t.Helper()
 	text, err := json.Marshal(value)
 	require.NoError(t, err)
@@ -82,10 +82,10 @@ func inJSON(t *testing.T, value any) (plain any) {
 
 // schemaViolation returns where a value violates a schema, or "" if it is valid. It implements only the JSON Schema
 // features that the scenario format uses.
-func refused(schema, value any, at string) string {
+func schemaViolation(schema, value any, at string) string {
 	s, _ := schema.(map[string]any)
 	if forms, ok := s["anyOf"].([]any); ok {
-		fits := func(form any) bool { return refused(form, value, at) == "" }
+		fits := func(form any) bool { return schemaViolation(form, value, at) == "" }
 		if !slices.ContainsFunc(forms, fits) {
 			return at + ": none of the forms"
 		}
@@ -112,7 +112,7 @@ func refused(schema, value any, at string) string {
 		}
 	case []any:
 		for _, item := range value {
-			if wrong := refused(s["items"], item, at+"[]"); wrong != "" {
+			if wrong := schemaViolation(s["items"], item, at+"[]"); wrong != "" {
 				return wrong
 			}
 		}
@@ -125,7 +125,7 @@ func refused(schema, value any, at string) string {
 			} else if !known {
 				inner = s["additionalProperties"]
 			}
-			if wrong := refused(inner, item, at+"."+key); wrong != "" {
+			if wrong := schemaViolation(inner, item, at+"."+key); wrong != "" {
 				return wrong
 			}
 		}

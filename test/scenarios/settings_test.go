@@ -14,7 +14,7 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-func changesOf(set string) []scenario.Param {
+func parseSettings(set string) []scenario.Param {
 	var changes []scenario.Param
 	for setting := range strings.FieldsSeq(set) {
 		name, value, _ := strings.Cut(setting, "=")
@@ -24,9 +24,9 @@ func changesOf(set string) []scenario.Param {
 }
 
 // parseWithSettings parses a scenario with the given cluster section. set holds space-separated NAME=VALUE pairs.
-func parseChanged(cluster, set string) (*scenario.Scenario, error) {
+func parseWithSettings(cluster, set string) (*scenario.Scenario, error) {
 	file := scenario.Source{Name: "x.yaml", Data: []byte("{ksim: 1, name: x, cluster: " + cluster + "}")}
-	return scenario.Parse(file, changesOf(set)...)
+	return scenario.Parse(file, parseSettings(set)...)
 }
 
 func parseVariant(t *testing.T, name, set string) *scenario.Scenario {
@@ -34,7 +34,7 @@ func parseVariant(t *testing.T, name, set string) *scenario.Scenario {
 	file, err := scenario.Builtin(name)
 	require.NoError(t, err)
 	file.Mode = scenario.Variant
-	s, err := scenario.Parse(file, changesOf(set)...)
+	s, err := scenario.Parse(file, parseSettings(set)...)
 	require.NoError(t, err)
 	return s
 }
@@ -54,7 +54,7 @@ func TestSettingsBecomeFlags(t *testing.T) {
 		"election-timeout=300":            "etcd election-timeout=300 heartbeat-interval=30",
 		"heartbeat-interval=500ms":        "etcd heartbeat-interval=500 election-timeout=5000",
 	} {
-		s, err := parseChanged("{}", set)
+		s, err := parseWithSettings("{}", set)
 		require.NoError(t, err, set)
 		var got []string
 		for _, component := range scenario.Components() {
@@ -81,7 +81,7 @@ func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
 		{"{topology: external, controlPlanes: 2, etcd: 3}", "topology=stacked", "stacked 2+0 balancer"},
 		{"{topology: stacked-3}", "controlPlanes=5", "stacked 5+0 balancer"},
 	} {
-		s, err := parseChanged(c.cluster, c.set)
+		s, err := parseWithSettings(c.cluster, c.set)
 		require.NoError(t, err, c)
 		got := fmt.Sprintf("%s %d+%d", s.Spec.Topology, s.Spec.ControlPlanes, s.Spec.Etcd)
 		if s.Spec.LoadBalancer != nil {
@@ -91,7 +91,7 @@ func TestTheTopologyFollowsTheNumberOfMachines(t *testing.T) {
 	}
 }
 
-func TestSettingsThatCannotBeMadeAreRefusedWithAReason(t *testing.T) {
+func TestInvalidSettingsAreRejectedWithAReason(t *testing.T) {
 	for set, reason := range map[string]string{
 		"masters=5":                     `(did you mean "controlPlanes"?)`,
 		"version=v1.30":                 `(did you mean "kubernetes"?)`,
@@ -110,12 +110,12 @@ func TestSettingsThatCannotBeMadeAreRefusedWithAReason(t *testing.T) {
 		"kubernetes=v1.12 livez-grace-period=1s":   "which came with v1.16",
 		"leaseDurationSeconds=5 renewDeadline=10s": "leaseDuration must be greater than renewDeadline",
 	} {
-		_, err := parseChanged("{}", set)
+		_, err := parseWithSettings("{}", set)
 		assert.ErrorContains(t, err, reason, set)
 	}
 }
 
-func TestOnlyTheIgnoredKindOfEvictionGetsAWarning(t *testing.T) {
+func TestOnlyIneffectiveEvictionSettingsWarn(t *testing.T) {
 	const withoutTaints = "flags.kube-controller-manager.feature-gates=TaintBasedEvictions=false"
 	for set, warns := range map[string]bool{
 		"kubernetes=v1.12 pod-eviction-timeout=1m":                            false,
@@ -125,7 +125,7 @@ func TestOnlyTheIgnoredKindOfEvictionGetsAWarning(t *testing.T) {
 		"kubernetes=v1.26 pod-eviction-timeout=1m enable-taint-manager=false": false,
 		"kubernetes=v1.16 pod-eviction-timeout=1m " + withoutTaints:           false,
 	} {
-		s, err := parseChanged("{}", set)
+		s, err := parseWithSettings("{}", set)
 		require.NoError(t, err, set)
 		assert.Equal(t, warns, len(s.Warnings) > 0, "%s: %v", set, s.Warnings)
 	}
@@ -140,7 +140,7 @@ func TestSettingsOfOtherProgramsReachTheirFiles(t *testing.T) {
 		{"{kind: per-node}", "fail_timeout=30", "worker-1", "/etc/nginx/nginx.conf", "fail_timeout=30s"},
 		{"true", "StartLimitBurst=2", "lb-1", "/etc/systemd/system/haproxy.service", "StartLimitBurst=2"},
 	} {
-		s, err := parseChanged("{controlPlanes: 3, loadBalancer: "+c.balancer+"}", c.set)
+		s, err := parseWithSettings("{controlPlanes: 3, loadBalancer: "+c.balancer+"}", c.set)
 		require.NoError(t, err, c)
 		run, err := runner.NewRun(s, runner.Options{})
 		require.NoError(t, err, c)
@@ -151,7 +151,7 @@ func TestSettingsOfOtherProgramsReachTheirFiles(t *testing.T) {
 	}
 }
 
-func TestKubeVIPSharesTheLeaseDurationThatReportsName(t *testing.T) {
+func TestLeaseDurationSettingAppliesToKubeVIP(t *testing.T) {
 	s := parseVariant(t, "kube-vip", "leaseDurationSeconds=5")
 	want := spec.Lease{Duration: 5 * time.Second, RenewDeadline: 3 * time.Second, RetryPeriod: 2 * time.Second}
 	assert.Equal(t, want, s.Spec.LoadBalancer.Lease)
@@ -162,7 +162,7 @@ func TestAVariantRunsItsStepsInTheOrderOfTheirTimes(t *testing.T) {
 	assert.Equal(t, "fault start cp-2 cp-3", s.Steps[1].Run)
 }
 
-func TestAVariantLosesAFlagThatItsReleaseLacks(t *testing.T) {
+func TestVariantDropsFlagsMissingFromItsRelease(t *testing.T) {
 	s := parseVariant(t, "the-old-timeout", "kubernetes=v1.36")
 	assert.Empty(t, s.Spec.Flags["kube-controller-manager"])
 	require.Len(t, s.Remarks, 1)

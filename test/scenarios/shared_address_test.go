@@ -13,7 +13,7 @@ import (
 // This test measures how long the API is unreachable after a fault on the machine that holds the virtual IP. Each
 // expected window follows from the settings, plus up to one second for the probe. etcd runs on separate machines, so
 // that no etcd election interferes.
-func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
+func TestVirtualIPFailoverTimeFollowsSettings(t *testing.T) {
 	const (
 		short   = "{kind: kube-vip, lease: {duration: 5s, renewDeadline: 3s, retryPeriod: 1s}}"
 		crash   = "fault crash $it"
@@ -48,7 +48,7 @@ func TestSharedAddressMovesInTheTimeThatItsSettingsGive(t *testing.T) {
 				seeds = 5
 			}
 			for seed := range seeds {
-				_, result, err := runner.Play(parsePlayed(t, "moves", fmt.Sprintf(`ksim: 1
+				_, result, err := runner.Execute(parseScenario(t, "moves", fmt.Sprintf(`ksim: 1
 name: moves
 seed: %d
 duration: 70s

@@ -11,8 +11,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-func TestPercentilesGoByNearestRank(t *testing.T) {
-	var odd, all runner.Times
+func TestPercentilesUseNearestRank(t *testing.T) {
+	var odd, all runner.LatencyHistogram
 	assert.Zero(t, all.Percentile(50))
 	for i := 200; i > 0; i -= 2 {
 		all.Add(time.Duration(i)*time.Millisecond + time.Microsecond)
@@ -29,7 +29,7 @@ func parseCluster(fields string, set ...scenario.Param) (*scenario.Scenario, err
 	return scenario.Parse(scenario.Source{Name: "x.yaml", Data: []byte(text)}, set...)
 }
 
-func TestGuidanceNamesWhatIsExceeded(t *testing.T) {
+func TestGuidanceNamesExceededLimits(t *testing.T) {
 	for fields, want := range map[string][]string{ // any order: each test case is independent
 		"disk: {fsync: 1ms, p99: 9ms}":   nil,
 		"disk: {fsync: 1ms, p99: 10ms}":  {"fsync 10ms"},
@@ -43,14 +43,14 @@ func TestGuidanceNamesWhatIsExceeded(t *testing.T) {
 		s, err := parseCluster(fields)
 		require.NoError(t, err)
 		var got []string
-		for _, c := range runner.Guidance(s.Spec) {
+		for _, c := range runner.CheckEtcdGuidelines(s.Spec) {
 			got = append(got, c.Topic+" "+c.Limit.String())
 		}
 		assert.Equal(t, want, got, fields)
 	}
 }
 
-func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
+func TestP99AppliesToSiblingLatencyField(t *testing.T) {
 	const ms = time.Millisecond
 	for fields, want := range map[string][2]time.Duration{ // any order: each test case is independent
 		"network: {latency: {p50: 1ms, p99: 5ms}}":                    {5 * ms, 0},
@@ -81,7 +81,7 @@ func TestAP99BelongsToTheTimeBesideIt(t *testing.T) {
 	}
 }
 
-func TestADistanceThatDoesNotCountGetsAWarning(t *testing.T) {
+func TestIneffectiveZoneLatencyGetsAWarning(t *testing.T) {
 	for fields, want := range map[string]string{ // any order: each test case is independent
 		"network: {betweenZones: 40ms}":                               "betweenZones: it has no effect",
 		"network: {betweenZones: {p99: 40ms}}":                        "betweenZones: it has no effect",
@@ -104,7 +104,7 @@ func TestADistanceThatDoesNotCountGetsAWarning(t *testing.T) {
 func TestZonesTooFarApartEndWithGuidance(t *testing.T) {
 	s, err := parseCluster("workers: 1, network: {betweenZones: 500ms}")
 	require.NoError(t, err)
-	_, r, err := runner.Play(s, runner.Options{})
+	_, r, err := runner.Execute(s, runner.Options{})
 	require.NoError(t, err)
 	assert.Len(t, r.Guidance, 3)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // machinesOf lists a cluster's machines with their zones, excluding the administrator's machine.
-func machinesOf(s *spec.Cluster) string {
+func machinesOf(s *spec.ClusterSpec) string {
 	var words []string
 	for _, m := range s.Machines() {
 		if m.Role != spec.RoleAdmin {
@@ -70,7 +70,7 @@ func TestScenariosTakeTheirMachinesFromATopology(t *testing.T) {
 	}
 }
 
-func TestWrongTopologiesAreToldWithTheirPlaces(t *testing.T) {
+func TestTopologyErrorsIncludeLineAndColumn(t *testing.T) {
 	for text, want := range map[string]string{
 		"title: T\n":              "t.yaml:1:1: no section cluster: here",
 		"titel: T\ncluster: {}\n": `t.yaml:1:1: unknown key "titel" (did you mean "title"?)`,

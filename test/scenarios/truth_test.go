@@ -16,7 +16,7 @@ import (
 // Events recorded on real clusters must happen in the simulation in the same order and within the same time windows,
 // for any seed. Each file in testdata/truth is one recorded timeline; its windows are derived from the mechanisms and
 // cite the recorded values.
-func TestRecordedTimelinesHappenHereToo(t *testing.T) {
+func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -30,37 +30,37 @@ func TestRecordedTimelinesHappenHereToo(t *testing.T) {
 			thorough.OneOf(3, t)
 			t.Parallel()
 			for seed := range seeds {
-				result := playSeed(t, file, seed)
-				require.Empty(t, failures(result), "seed %d", seed)
-				holdSimulated(t, told, simulated, result)
+				result := runWithSeed(t, file, seed)
+				require.Empty(t, failedExpectations(result), "seed %d", seed)
+				checkAgainstSimulated(t, told, simulated, result)
 			}
 		})
 	}
 }
 
-func playRecorded(t *testing.T, file string, seeds uint64, set ...scenario.Param) {
+func requirePassesWithSeeds(t *testing.T, file string, seeds uint64, set ...scenario.Param) {
 	t.Helper()
 	for seed := range seeds {
-		require.Empty(t, failures(playSeed(t, file, seed, set...)), "seed %d, %v", seed, set)
+		require.Empty(t, failedExpectations(runWithSeed(t, file, seed, set...)), "seed %d, %v", seed, set)
 	}
 }
 
 // runWithSeed runs a scenario file with the given seed and parameters.
-func playSeed(t *testing.T, file string, seed uint64, set ...scenario.Param) *runner.Result {
+func runWithSeed(t *testing.T, file string, seed uint64, set ...scenario.Param) *runner.Result {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	beside := func(name string) ([]byte, error) { return os.ReadFile(filepath.Join(filepath.Dir(file), name)) }
 	s, err := scenario.Parse(scenario.Source{Name: file, Data: text, Open: beside}, set...)
 	require.NoError(t, err)
-	_, result, err := runner.Play(s, runner.Options{Seed: &seed})
+	_, result, err := runner.Execute(s, runner.Options{Seed: &seed})
 	require.NoError(t, err)
 	return result
 }
 
-func TestEtcdSurvivesAsManyDeathsAsRecorded(t *testing.T) {
+func TestEtcdToleratesAsManyFailuresAsRecorded(t *testing.T) {
 	for i, survived := range []int{0, 0, 1, 1, 2, 2, 3} {
-		playRecorded(t, "testdata/truth/13-etcd-even-odd.yaml", 1,
+		requirePassesWithSeeds(t, "testdata/truth/13-etcd-even-odd.yaml", 1,
 			scenario.Param{Name: "members", Value: strconv.Itoa(i + 1)}, scenario.Param{Name: "survived", Value: strconv.Itoa(survived)})
 	}
 }

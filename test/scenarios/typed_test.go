@@ -13,15 +13,15 @@ import (
 
 // runSession types commands into a sandbox starting at the given time, and interrupts any that run for more than an
 // hour. It returns the saved scenario, the run and its result.
-func session(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...string) (saved string, r *runner.Run, result *runner.Result) {
+func runSession(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...string) (saved string, r *runner.ScenarioRun, result *runner.Result) {
 	t.Helper()
 	r, err := runner.NewRun(s.Sandbox(at), runner.Options{})
 	require.NoError(t, err)
 	require.NoError(t, r.Prepare())
-	require.NoError(t, r.PlayUntil(at))
+	require.NoError(t, r.RunUntilPrompt(at))
 	for _, text := range commands {
 		began := r.Now()
-		for typed := r.Type(text); !typed.Done(); {
+		for typed := r.TypeCommand(text); !typed.Done(); {
 			require.NoError(t, r.Step())
 			if r.Now() > began+time.Hour {
 				require.NoError(t, typed.Interrupt())
@@ -31,7 +31,7 @@ func session(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...s
 	}
 	text, err := r.Save("ksim v1")
 	require.NoError(t, err)
-	r.Leave(0)
+	r.EndAfter(0)
 	for !r.Ended() {
 		require.NoError(t, r.Step())
 	}
@@ -39,7 +39,7 @@ func session(t *testing.T, s *scenario.Scenario, at time.Duration, commands ...s
 }
 
 func TestSavedSessionReplaysExactly(t *testing.T) {
-	s := parsePlayed(t, "start.yaml", `ksim: 1
+	s := parseScenario(t, "start.yaml", `ksim: 1
 name: start
 seed: 7
 params: {workers: 2}
@@ -50,7 +50,7 @@ traffic: [{name: web, api: read, every: 1s}]
 steps: [{at: 1m, run: fault crash worker-1}]
 expect: [{name: never, never: "true"}]
 `)
-	text, live, want := session(t, s, 0, "kubectl get pods", "fault crash worker-2",
+	text, live, want := runSession(t, s, 0, "kubectl get pods", "fault crash worker-2",
 		`wait until nodes["worker-2"].ready == "Unknown" && t > duration("1m")`, "nonsense 'x'",
 		"nonsense | kubectl port-forward x | cat", "cat note.txt; ssh cp-1",
 		"crictl ps | wc -l", "journalctl -f -u kubelet", "sleep 90\nexit", "kubectl get nodes",
@@ -60,9 +60,9 @@ expect: [{name: never, never: "true"}]
 	require.Equal(t, runner.Pass, want.Verdict)
 	require.Equal(t, "a ${HOME} b\n", want.Steps[5].Stdout)
 	require.Equal(t, 130, want.Steps[7].Exit)
-	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	_, got, err := runner.Execute(parseScenario(t, "saved.yaml", text), runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(got), text)
+	require.Empty(t, failedExpectations(got), text)
 	for i := range got.Steps {
 		got.Steps[i].Line = want.Steps[i].Line // typed commands have no source line
 	}
@@ -73,7 +73,7 @@ expect: [{name: never, never: "true"}]
 // A prompt that opens in the middle of a scenario sees the effects of earlier steps, but not of later ones. Commands
 // typed there replay after the earlier steps.
 func TestSessionBeginsInTheMiddleOfAScenario(t *testing.T) {
-	s := parsePlayed(t, "start.yaml", `ksim: 1
+	s := parseScenario(t, "start.yaml", `ksim: 1
 name: start
 cluster: {workers: 2}
 steps:
@@ -81,50 +81,50 @@ steps:
   - {when: 'nodes["worker-1"].ready == "Unknown"', run: echo $PWD > seen}
   - {after: 1m, run: fault start worker-1}
 `)
-	text, live, want := session(t, s, 150*time.Second, "cat seen", "kubectl get nodes | grep -c NotReady", "wait 5m",
+	text, live, want := runSession(t, s, 150*time.Second, "cat seen", "kubectl get nodes | grep -c NotReady", "wait 5m",
 		"kubectl get nodes | grep -c NotReady")
 	require.Equal(t, "/tmp\n", want.Steps[2].Stdout)
 	require.Equal(t, 150.0, want.Steps[2].T.Seconds())
 	require.Equal(t, "1\n", want.Steps[5].Stdout, "nobody starts it")
-	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	_, got, err := runner.Execute(parseScenario(t, "saved.yaml", text), runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(got), text)
+	require.Empty(t, failedExpectations(got), text)
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
 }
 
 // A command typed while another is still running gets a second terminal on the same machine and directory, and both
 // replay exactly.
-func TestTypingWhileAnotherCommandWorks(t *testing.T) {
-	s := parsePlayed(t, "start.yaml", `ksim: 1
+func TestConcurrentTypedCommandsReplay(t *testing.T) {
+	s := parseScenario(t, "start.yaml", `ksim: 1
 name: start
 cluster: {workers: 1, controlPlanes: 1}
 `)
 	live, err := runner.NewRun(s.Sandbox(0), runner.Options{})
 	require.NoError(t, err)
 	require.NoError(t, live.Prepare())
-	var typed []*runner.Typed
+	var typed []*runner.TypedCommand
 	for i, command := range []string{"cd /tmp; A=1; sleep 1 &", "cd /etc; sleep 100", "pwd; echo $A", "ssh worker-1",
 		"sleep 200", "hostname", "jobs; wait; kubectl get pods -w", "fault crash worker-1"} {
-		require.NoError(t, live.PlayUntil(time.Duration(i+1)*7*time.Second+time.Millisecond))
-		typed = append(typed, live.Type(command))
+		require.NoError(t, live.RunUntilPrompt(time.Duration(i+1)*7*time.Second+time.Millisecond))
+		typed = append(typed, live.TypeCommand(command))
 	}
-	require.NoError(t, live.PlayUntil(150*time.Second))
+	require.NoError(t, live.RunUntilPrompt(150*time.Second))
 	require.True(t, typed[1].Done())
 	require.False(t, typed[4].Done() && typed[4].Exit() == 0)
 	text, err := live.Save("ksim v1")
 	require.NoError(t, err)
-	require.Equal(t, "/tmp\n1\n", live.SoFar().Steps[2].Stdout)
-	require.Equal(t, "worker-1\n", live.SoFar().Steps[5].Stdout)
-	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", string(text)), runner.Options{})
+	require.Equal(t, "/tmp\n1\n", live.PartialResult().Steps[2].Stdout)
+	require.Equal(t, "worker-1\n", live.PartialResult().Steps[5].Stdout)
+	_, got, err := runner.Execute(parseScenario(t, "saved.yaml", string(text)), runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(got), string(text))
+	require.Empty(t, failedExpectations(got), string(text))
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
 }
 
 // After the first typed command, a scenario's remaining steps are either dropped or continue alongside it, each with
 // its own time, delay or condition. Both variants replay exactly.
-func TestTheScenarioGoesOnBesideWhatIsTyped(t *testing.T) {
-	s := parsePlayed(t, "start.yaml", `ksim: 1
+func TestScenarioStepsCanContinueAlongsideTypedCommands(t *testing.T) {
+	s := parseScenario(t, "start.yaml", `ksim: 1
 name: start
 cluster: {workers: 2, controlPlanes: 1}
 steps:
@@ -138,27 +138,27 @@ steps:
   - {after: 1s, run: fault start worker-1}
 `)
 	play := func(follows bool) []string {
-		live, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{})
+		live, err := runner.NewRun(s.Sandbox(scenario.MaxDuration), runner.Options{})
 		require.NoError(t, err)
 		require.NoError(t, live.Prepare())
 		for i, command := range []string{"hostname", "ssh worker-2", "hostname; sleep 100"} {
-			require.NoError(t, live.PlayUntil(time.Duration(15+20*i)*time.Second+time.Millisecond))
-			live.Type(command)
+			require.NoError(t, live.RunUntilPrompt(time.Duration(15+20*i)*time.Second+time.Millisecond))
+			live.TypeCommand(command)
 			if i == 0 {
-				require.Len(t, live.LeftBehind(), 6)
-				live.Follow(follows)
+				require.Len(t, live.SkippedSteps(), 6)
+				live.SetStepsContinue(follows)
 			}
 		}
-		require.NoError(t, live.PlayUntil(6*time.Minute))
+		require.NoError(t, live.RunUntilPrompt(6*time.Minute))
 		text, err := live.Save("ksim v1")
 		require.NoError(t, err)
-		_, got, err := runner.Play(parsePlayed(t, "saved.yaml", string(text)), runner.Options{})
+		_, got, err := runner.Execute(parseScenario(t, "saved.yaml", string(text)), runner.Options{})
 		require.NoError(t, err)
-		require.Empty(t, failures(got), string(text))
+		require.Empty(t, failedExpectations(got), string(text))
 		require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, string(text))
 		var steps []string
-		for _, step := range live.SoFar().Steps {
-			at := scenario.Clock(step.T)
+		for _, step := range live.PartialResult().Steps {
+			at := scenario.FormatClock(step.T)
 			steps = append(steps, at+" "+step.Command+": "+strings.TrimSpace(step.Stdout))
 		}
 		return steps
@@ -172,8 +172,8 @@ steps:
 
 // A step that was still waiting for its condition when a command was typed leaves no trace, so the saved file can omit
 // it.
-func TestAStepThatHasOnlyWaitedIsNotMissed(t *testing.T) {
-	s := parsePlayed(t, "start.yaml", `ksim: 1
+func TestWaitingStepIsOmittedFromSavedSession(t *testing.T) {
+	s := parseScenario(t, "start.yaml", `ksim: 1
 name: start
 cluster: {workers: 1, controlPlanes: 1}
 steps:
@@ -181,10 +181,10 @@ steps:
   - {when: 't > duration("20s")', run: echo 20}
   - {when: 't > duration("40s") && etcd.leader == ""', run: echo never}
 `)
-	text, live, want := session(t, s, time.Minute, "hostname")
+	text, live, want := runSession(t, s, time.Minute, "hostname")
 	require.Len(t, want.Steps, 2)
 	require.Equal(t, 20*time.Second, want.Steps[0].T.Round(time.Microsecond))
-	_, got, err := runner.Play(parsePlayed(t, "saved.yaml", text), runner.Options{})
+	_, got, err := runner.Execute(parseScenario(t, "saved.yaml", text), runner.Options{})
 	require.NoError(t, err)
 	require.Equal(t, live.Kernel.Trace().Digest(), got.Digest, text)
 }

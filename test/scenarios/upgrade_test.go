@@ -13,7 +13,7 @@ import (
 
 // Every upgrade procedure for the control plane and workers must work from both an old and a recent release. Each
 // scenario file covers one pair of releases, and this test covers the other.
-func TestEveryUpgradeGoesBetweenOldAndNewReleases(t *testing.T) {
+func TestEveryUpgradeWorksOnOldAndNewReleases(t *testing.T) {
 	const oldNode = "kubeadm upgrade node config --kubelet-version 1.13.0"
 	for name, set := range map[string][]scenario.Param{
 		"upgrade-master":            {{Name: "from", Value: "v1.35"}, {Name: "to", Value: "1.36.0"}, {Name: "apart", Value: "1.34.0"}},
@@ -23,23 +23,23 @@ func TestEveryUpgradeGoesBetweenOldAndNewReleases(t *testing.T) {
 		"upgrade-workers-new-nodes": {{Name: "from", Value: "v1.12"}, {Name: "to", Value: "1.13.0"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join(playedDir, name+".yaml"))
+			text, err := os.ReadFile(filepath.Join(scenarioDir, name+".yaml"))
 			require.NoError(t, err)
-			_, result, err := runner.Play(parsePlayed(t, name, string(text), set...), runner.Options{})
+			_, result, err := runner.Execute(parseScenario(t, name, string(text), set...), runner.Options{})
 			require.NoError(t, err)
-			require.Empty(t, failures(result))
-			require.Empty(t, skews(result))
+			require.Empty(t, failedExpectations(result))
+			require.Empty(t, versionSkewEvents(result))
 		})
 	}
 }
 
 // switchRepositoryCommand returns the commands that switch a machine to the package repository of another minor
 // release.
-func repository(minor string) string {
+func switchRepositoryCommand(minor string) string {
 	return "sed -i s/v1.../v" + minor + "/ /etc/apt/sources.list.d/kubernetes.list; apt-get update"
 }
 
-func skews(r *runner.Result) []string {
+func versionSkewEvents(r *runner.Result) []string {
 	var told []string
 	for _, e := range r.Events {
 		if e.Reason == "VersionSkew" {
@@ -51,26 +51,26 @@ func skews(r *runner.Result) []string {
 
 // Components with an unsupported version skew still run. Each component on a machine is reported once, with the rule
 // that it violates.
-func TestVersionSkewIsToldOnce(t *testing.T) {
+func TestVersionSkewIsReportedOnce(t *testing.T) {
 	const policy = " (kubernetes.io/releases/version-skew-policy, which nothing enforces)"
 	for name, test := range map[string]struct {
 		kubernetes, run string
 		want            []string
 	}{
 		"a kubelet that is newer": {"v1.32", `
-      ssh worker-1 "` + repository("1.33") + `"
+      ssh worker-1 "` + switchRepositoryCommand("1.33") + `"
       ssh worker-1 "apt-get install -y kubelet=1.33.0-*; systemctl restart kubelet; sleep 5; systemctl restart kubelet"`,
 			[]string{"worker-1: kubelet v1.33.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be up to 3 minor " +
 				"releases older and never newer"}},
 		"a kubelet that is too old": {"v1.27", `
-      ssh worker-1 "` + repository("1.25") + `"; ssh worker-2 "` + repository("1.24") + `"
+      ssh worker-1 "` + switchRepositoryCommand("1.25") + `"; ssh worker-2 "` + switchRepositoryCommand("1.24") + `"
       ssh worker-1 "apt-get install -y --allow-downgrades kubelet=1.25.0-*; systemctl restart kubelet"
       ssh worker-2 "apt-get install -y --allow-downgrades kubelet=1.24.0-*; systemctl restart kubelet"`,
 			[]string{"worker-2: kubelet v1.24.0 does not go with kube-apiserver v1.27.9 on cp-1: it may be up to 2 minor " +
 				"releases older and never newer"}},
 		"kubectl": {"v1.32", `
-      ` + repository("1.33") + `; apt-get install -y kubectl=1.33.0-*; kubectl get nodes
-      ` + repository("1.34") + `; apt-get install -y kubectl=1.34.0-*; kubectl get nodes`,
+      ` + switchRepositoryCommand("1.33") + `; apt-get install -y kubectl=1.33.0-*; kubectl get nodes
+      ` + switchRepositoryCommand("1.34") + `; apt-get install -y kubectl=1.34.0-*; kubectl get nodes`,
 			[]string{"admin: kubectl v1.34.0 does not go with kube-apiserver v1.32.0 on cp-1: it may be one minor " +
 				"release older or newer"}},
 		"up to v1.19 controllers and schedulers reach masters that are not upgraded yet": {"v1.18", `
@@ -89,7 +89,7 @@ func TestVersionSkewIsToldOnce(t *testing.T) {
 					"older and never newer"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, result, err := runner.Play(parsePlayed(t, "skew.yaml", `ksim: 1
+			_, result, err := runner.Execute(parseScenario(t, "skew.yaml", `ksim: 1
 name: skew
 cluster: {kubernetes: `+test.kubernetes+`, controlPlanes: 2, workers: 2}
 steps:
@@ -99,14 +99,14 @@ steps:
 			for i := range test.want {
 				test.want[i] += policy
 			}
-			require.ElementsMatch(t, test.want, skews(result))
+			require.ElementsMatch(t, test.want, versionSkewEvents(result))
 		})
 	}
 }
 
 // Up to v1.14, additional control plane nodes are upgraded with a separate command.
 func TestMastersOfOldReleasesAreUpgradedOneAfterTheOther(t *testing.T) {
-	_, result, err := runner.Play(parsePlayed(t, "masters.yaml", `ksim: 1
+	_, result, err := runner.Execute(parseScenario(t, "masters.yaml", `ksim: 1
 name: masters
 cluster: {kubernetes: v1.12, controlPlanes: 3, workers: 1}
 traffic: [{name: reads, api: read, every: 500ms}]
@@ -127,7 +127,7 @@ steps:
 expect: [{name: the API stays, finally: 'traffic["reads"].longestOutage < duration("15s")'}]
 `), runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(result))
+	require.Empty(t, failedExpectations(result))
 }
 
 // kubeadm reads the cluster's configuration first, and rejects one that is two releases older than itself.
@@ -139,7 +139,7 @@ func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 		"v1.26": {"1.28.0", "[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n",
 			"[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n"},
 	} {
-		said := typed(t, release, "ssh cp-1 '"+repository(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"-*'",
+		said := runCommands(t, release, "ssh cp-1 '"+switchRepositoryCommand(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"-*'",
 			"ssh cp-1 kubeadm upgrade apply -y v"+says[0], "ssh cp-1 kubeadm upgrade plan")
 		for i, want := range says[1:] {
 			require.Contains(t, said[i+1], "\n"+want+"To see the stack trace")
@@ -151,7 +151,7 @@ func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 // etcd still lists the member of a machine that lost its disk, and kubeadm checks that member's health before it adds
 // another one.
 func TestMasterDoesNotJoinWhileEtcdListsItsOldMember(t *testing.T) {
-	_, result, err := runner.Play(parsePlayed(t, "lost.yaml", `ksim: 1
+	_, result, err := runner.Execute(parseScenario(t, "lost.yaml", `ksim: 1
 name: lost
 cluster: {controlPlanes: 3, workers: 1}
 steps:
@@ -166,5 +166,5 @@ steps:
       https://cp-2:2379 with maintenance client: context deadline exceeded'
 `), runner.Options{})
 	require.NoError(t, err)
-	require.Empty(t, failures(result))
+	require.Empty(t, failedExpectations(result))
 }

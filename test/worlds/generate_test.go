@@ -23,31 +23,31 @@ type world struct {
 	manifests                 []string
 	targets                   []string // the workloads, in kubectl's kind/name form
 	steps                     []step
-	possible                  []trouble     // the disruptions that this world draws from
-	undo                      []string      // commands that undo the disruptions so far
-	busy                      time.Duration // the time until all pauses, reboots and background commands have finished
+	disruptionPool            []disruption  // the disruptions that this world draws from
+	undoCommands              []string      // commands that undo the disruptions so far
+	busyFor                   time.Duration // the time until all pauses, reboots and background commands have finished
 }
 
 // step is one step of the generated scenario. A disruption runs in the background and may fail; all other steps must
 // succeed.
 type step struct {
-	name, run string
-	after     time.Duration
-	trouble   bool
+	name, run    string
+	after        time.Duration
+	isDisruption bool
 }
 
 // newWorld generates a world: disruptions, in some worlds an administrative procedure, and then more disruptions.
 func newWorld(seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), seed: seed}
 	w.chooseCluster()
-	w.must("the administrator gets ready", helpers)
-	for _, t := range troubles { // a small subset makes the chosen kinds of disruption interact more often
+	w.addRequiredStep("the administrator gets ready", shellHelpers)
+	for _, t := range allDisruptions { // a small subset makes the chosen kinds of disruption interact more often
 		if w.oneIn(4) {
-			w.possible = append(w.possible, t)
+			w.disruptionPool = append(w.disruptionPool, t)
 		}
 	}
 	w.chooseWorkloads()
-	w.possible = slices.DeleteFunc(w.possible, func(t trouble) bool {
+	w.disruptionPool = slices.DeleteFunc(w.disruptionPool, func(t disruption) bool {
 		return !strings.Contains(strings.Join(w.manifests, ""), t.needs)
 	})
 	switch n := w.IntN(20); {
@@ -60,24 +60,24 @@ func newWorld(seed uint64) *world {
 	case n == 7 && len(w.members) >= 3 && w.etcdIsAService():
 		w.replaceMember()
 	default:
-		w.troubles(1+w.IntN(3), false)
+		w.addDisruptions(1+w.IntN(3), false)
 	}
-	w.troubles(1+w.IntN(5), false)
+	w.addDisruptions(1+w.IntN(5), false)
 	w.heal()
-	w.must("a new application is reached from every worker", w.expand(newApplication))
-	w.must("no acknowledged write is lost", "retry kubectl get configmaps -o name > found\n"+
+	w.addRequiredStep("a new application is reached from every worker", w.expand(newApplicationScript))
+	w.addRequiredStep("no acknowledged write is lost", "retry kubectl get configmaps -o name > found\n"+
 		"for name in $(cat acknowledged); do grep -qx $name found || echo $name is lost; done | { ! grep .; }")
-	w.must("nothing is left to do", "true")
+	w.addRequiredStep("nothing is left to do", "true")
 	return w
 }
 
 // shellHelpers defines shell functions for later steps. note creates a ConfigMap and records its name if the API
 // acknowledged the write.
-const helpers = `retry() { until "$@"; do sleep 5; done; }
+const shellHelpers = `retry() { until "$@"; do sleep 5; done; }
 note() { kubectl create configmap $1 --request-timeout=5s > /dev/null && echo configmap/$1 >> acknowledged; }
 touch acknowledged`
 
-const newApplication = `ensure() { kubectl get $1 last || kubectl "${@:2}"; }
+const newApplicationScript = `ensure() { kubectl get $1 last || kubectl "${@:2}"; }
 retry ensure deployment create deployment last --image=nginx:1.28
 retry ensure service expose deployment last --port=80
 address=$(retry kubectl get service last -o jsonpath={.spec.clusterIP})
@@ -96,7 +96,7 @@ func (w *world) sometimes(n int, text string) string {
 }
 
 // byRelease returns text if the world's minor release is at least minor, and before otherwise.
-func (w *world) since(minor int, text, before string) string {
+func (w *world) byRelease(minor int, text, before string) string {
 	if w.minor >= minor {
 		return text
 	}
@@ -140,7 +140,7 @@ func (w *world) chooseCluster() {
 		w.balancers = numbered("lb", pick(w, 1, 1, 1, 2))
 		// Before v1.20, clients send no pings, so only the load balancer's timeout ends a watch whose server has lost power
 		// (kubernetes/kubernetes#87615).
-		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.balancers), w.since(20, "", ", timeout: 2m"))
+		w.cluster += fmt.Sprintf(", loadBalancer: {count: %d%s}", len(w.balancers), w.byRelease(20, "", ", timeout: 2m"))
 	}
 	w.cluster += w.sometimes(3, ", zones: [a, b]")
 }
@@ -181,12 +181,14 @@ func (w *world) expand(text string) string {
 		"PROCESS", component, "WORKLOAD", pick(w, w.targets...), "NUMBER", strconv.Itoa(w.IntN(5)),
 		"UNIQUE", strconv.Itoa(len(w.steps)), "A_WHILE", pick(w, "3s", "20s", longestPause.String()),
 		"A_POD", `$(kubectl get pods -o name | awk '{p[NR]=$0} END {print p[`+strconv.Itoa(w.IntN(100))+`%NR+1]}')`,
-		"FOREGROUND", w.since(20, "--cascade=foreground", ""), "ORPHAN", w.since(20, "--cascade=orphan", "--cascade=false"),
+		"FOREGROUND", w.byRelease(20, "--cascade=foreground", ""), "ORPHAN", w.byRelease(20, "--cascade=orphan", "--cascade=false"),
 	).Replace(text)
 }
 
 // addRequiredStep adds a step that must succeed.
-func (w *world) must(name, run string) { w.steps = append(w.steps, step{name: name, run: run}) }
+func (w *world) addRequiredStep(name, run string) {
+	w.steps = append(w.steps, step{name: name, run: run})
+}
 
 // String renders the world as a scenario file.
 func (w *world) String() string {
@@ -199,7 +201,7 @@ func (w *world) String() string {
 	b.WriteString("steps:\n")
 	for i, s := range w.steps {
 		fmt.Fprintf(&b, "  - name: %s (%d)\n    after: %s\n", s.name, i+1, s.after)
-		if s.trouble {
+		if s.isDisruption {
 			fmt.Fprintf(&b, "    background: true\n    exit: any\n    interrupt: %s\n", longestCommand)
 		}
 		fmt.Fprintf(&b, "    run: |\n%s\n", indented(s.run, "      "))

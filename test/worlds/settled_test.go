@@ -24,15 +24,15 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-var elected = [...]string{"kube-controller-manager", "kube-scheduler"}
+var leaderElectedComponents = [...]string{"kube-controller-manager", "kube-scheduler"}
 
 // checkSettled returns an error for the first way in which a fault-free cluster has not converged yet, or nil if it
 // has.
-func unsettled(r *runner.Run) error {
-	s := &state{World: r.Cluster.World(), run: r}
-	s.pods = slices.DeleteFunc(all[*corev1.Pod](s, api.Pods), ended)
-	for _, check := range []func() error{s.controlPlane, s.nodes, s.garbage, s.containers, s.replicas, s.daemons, s.jobs,
-		s.services, s.counts, s.volumes} {
+func checkSettled(r *runner.ScenarioRun) error {
+	s := &clusterState{World: r.Cluster.World(), run: r}
+	s.pods = slices.DeleteFunc(listObjects[*corev1.Pod](s, api.Pods), isPodTerminal)
+	for _, check := range []func() error{s.checkControlPlane, s.checkNodes, s.checkGarbage, s.checkContainers, s.checkReplicas, s.checkDaemonSets, s.checkJobs,
+		s.checkServices, s.checkPodCounts, s.checkVolumes} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -41,15 +41,15 @@ func unsettled(r *runner.Run) error {
 }
 
 // clusterState is a view of a cluster at one moment.
-type state struct {
+type clusterState struct {
 	truth.World
-	run   *runner.Run
+	run   *runner.ScenarioRun
 	pods  []*corev1.Pod // the pods that are not in a terminal phase
 	store *mvcc.Store   // the store of one etcd member
 }
 
 // listObjects returns all objects of a resource.
-func all[T api.Object](w truth.World, res *api.Resource) (objects []T) {
+func listObjects[T api.Object](w truth.World, res *api.Resource) (objects []T) {
 	for _, o := range w.Objects(res) {
 		objects = append(objects, o.(T))
 	}
@@ -57,35 +57,35 @@ func all[T api.Object](w truth.World, res *api.Resource) (objects []T) {
 }
 
 // releaseOf returns the release that a world starts with.
-func releaseOf(r *runner.Run) *api.Release {
+func releaseOf(r *runner.ScenarioRun) *api.Release {
 	release, _ := api.ParseRelease(r.Scenario.Spec.Kubernetes) // cannot fail: the scenario has been validated
 	return release
 }
 
-func ended(pod *corev1.Pod) bool {
+func isPodTerminal(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-func finished(job *batchv1.Job) bool {
+func isJobFinished(job *batchv1.Job) bool {
 	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		return c.Status == corev1.ConditionTrue && (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed)
 	})
 }
 
 // selectPods returns the pods in a namespace that have the given labels.
-func (s *state) selected(namespace string, labels map[string]string) []*corev1.Pod {
+func (s *clusterState) selectPods(namespace string, labels map[string]string) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(s.pods), func(pod *corev1.Pod) bool {
 		return pod.Namespace != namespace || !api.HasLabels(pod.Labels, labels)
 	})
 }
 
-func (s *state) owned(owner api.Object) []*corev1.Pod {
+func (s *clusterState) podsOwnedBy(owner api.Object) []*corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(s.pods), func(p *corev1.Pod) bool { return !metav1.IsControlledBy(p, owner) })
 }
 
 // checkControlPlane requires that all etcd members have the same data, all API servers are ready, and each elected
 // component has exactly one leader.
-func (s *state) controlPlane() error {
+func (s *clusterState) checkControlPlane() error {
 	etcd := s.Etcd()
 	var stores []*mvcc.Store
 	for _, m := range etcd.Members {
@@ -109,7 +109,7 @@ func (s *state) controlPlane() error {
 			return fmt.Errorf("an API server is not ready: %s", server.Machine)
 		}
 	}
-	for _, component := range elected {
+	for _, component := range leaderElectedComponents {
 		if leaders := s.Leaders(component); !slices.Equal(leaders, []string{s.Holder(component)}) {
 			return fmt.Errorf("a lock has no single leader: %s, %v", component, leaders)
 		}
@@ -127,8 +127,8 @@ func revisions(store *mvcc.Store) (list []int64) {
 }
 
 // checkNodes requires a Ready Node without condition taints for each kubelet.
-func (s *state) nodes() error {
-	nodes := all[*corev1.Node](s, api.Nodes)
+func (s *clusterState) checkNodes() error {
+	nodes := listObjects[*corev1.Node](s, api.Nodes)
 	for _, m := range s.Machines() {
 		if s.run.Cluster.Containerd(m.Name) == nil {
 			continue
@@ -153,7 +153,7 @@ func (s *state) nodes() error {
 }
 
 // checkGarbage requires that every deletion has completed and that no object outlives its owner.
-func (s *state) garbage() error {
+func (s *clusterState) checkGarbage() error {
 	var objects []api.Object
 	exists := map[types.UID]bool{}
 	for _, res := range api.Resources() {
@@ -185,17 +185,17 @@ func (s *state) garbage() error {
 }
 
 // checkContainers requires that every pod is ready and that the machines run exactly the containers that the API lists.
-func (s *state) containers() error {
+func (s *clusterState) checkContainers() error {
 	type place struct{ machine, pod, container string }
 	runs := map[place]*containerd.Container{}
-	for machine, c := range running(s.run) {
+	for machine, c := range runningContainers(s.run) {
 		if runs[place{machine, c.Pod, c.Name}] != nil {
 			return fmt.Errorf("a container runs twice: %s of %s on %s", c.Name, c.Pod, machine)
 		}
 		runs[place{machine, c.Pod, c.Name}] = c
 	}
 	addresses := map[string]string{}
-	for _, pod := range slices.DeleteFunc(slices.Clone(s.pods), s.stranded) {
+	for _, pod := range slices.DeleteFunc(slices.Clone(s.pods), s.isStranded) {
 		if !slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		}) {
@@ -213,7 +213,7 @@ func (s *state) containers() error {
 		}
 		addresses[pod.Status.PodIP] = pod.Name
 	}
-	for machine, c := range running(s.run) {
+	for machine, c := range runningContainers(s.run) {
 		if runs[place{machine, c.Pod, c.Name}] != nil {
 			return fmt.Errorf("a container runs without a pod: %s of %s on %s", c.Name, c.Pod, machine)
 		}
@@ -223,7 +223,7 @@ func (s *state) containers() error {
 
 // isStranded reports whether a pod with restartPolicy Never lost its sandbox between the creation and the start of a
 // container. Such a pod also stays Pending forever in a real cluster (kubernetes/kubernetes#118321).
-func (s *state) stranded(pod *corev1.Pod) bool {
+func (s *clusterState) isStranded(pod *corev1.Pod) bool {
 	runtime := s.run.Cluster.Containerd(pod.Spec.NodeName)
 	if runtime == nil || pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
 		return false
@@ -235,7 +235,7 @@ func (s *state) stranded(pod *corev1.Pod) bool {
 
 // checkCountsAgree requires that the controller has observed the object's current generation and that all the numbers
 // are equal.
-func agree(o api.Object, observed int64, numbers ...int32) error {
+func checkCountsAgree(o api.Object, observed int64, numbers ...int32) error {
 	if observed != o.GetGeneration() || slices.Min(numbers) != slices.Max(numbers) {
 		return fmt.Errorf("a %s is not as it should be: %s has generation %d, observed %d, numbers %v",
 			api.ResourceOf(o).GVK.Kind, o.GetName(), o.GetGeneration(), observed, numbers)
@@ -245,7 +245,7 @@ func agree(o api.Object, observed int64, numbers ...int32) error {
 
 func count[T any](list []T) int32 { return int32(len(list)) }
 
-func firstOf(errs []error) error {
+func firstError(errs []error) error {
 	for _, err := range errs {
 		if err != nil {
 			return err
@@ -255,31 +255,31 @@ func firstOf(errs []error) error {
 }
 
 // checkReplicas requires that each workload has the desired number of up-to-date pods, and that its status agrees.
-func (s *state) replicas() error {
+func (s *clusterState) checkReplicas() error {
 	var errs []error
-	for _, o := range all[*appsv1.ReplicaSet](s, api.ReplicaSets) {
-		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)), o.Status.Replicas,
+	for _, o := range listObjects[*appsv1.ReplicaSet](s, api.ReplicaSets) {
+		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)), o.Status.Replicas,
 			o.Status.AvailableReplicas))
 	}
-	for _, o := range all[*corev1.ReplicationController](s, api.ReplicationControllers) {
-		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)), o.Status.Replicas,
+	for _, o := range listObjects[*corev1.ReplicationController](s, api.ReplicationControllers) {
+		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)), o.Status.Replicas,
 			o.Status.AvailableReplicas))
 	}
-	for _, o := range all[*appsv1.Deployment](s, api.Deployments) {
-		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas,
-			count(s.selected(o.Namespace, o.Spec.Selector.MatchLabels)),
-			current(s.selected(o.Namespace, o.Spec.Selector.MatchLabels), &o.Spec.Template), o.Status.Replicas,
+	for _, o := range listObjects[*appsv1.Deployment](s, api.Deployments) {
+		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas,
+			count(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels)),
+			countUpToDate(s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels), &o.Spec.Template), o.Status.Replicas,
 			o.Status.UpdatedReplicas, o.Status.AvailableReplicas))
 	}
-	for _, o := range all[*appsv1.StatefulSet](s, api.StatefulSets) {
-		errs = append(errs, agree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.owned(o)),
-			current(s.owned(o), &o.Spec.Template), o.Status.Replicas, o.Status.ReadyReplicas))
+	for _, o := range listObjects[*appsv1.StatefulSet](s, api.StatefulSets) {
+		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, *o.Spec.Replicas, count(s.podsOwnedBy(o)),
+			countUpToDate(s.podsOwnedBy(o), &o.Spec.Template), o.Status.Replicas, o.Status.ReadyReplicas))
 	}
-	return firstOf(errs)
+	return firstError(errs)
 }
 
 // countUpToDate counts the pods whose image and environment variables match a template.
-func current(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
+func countUpToDate(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
 	for _, pod := range pods {
 		has, wanted := &pod.Spec.Containers[0], &template.Spec.Containers[0]
 		if has.Image == wanted.Image && slices.EqualFunc(has.Env, wanted.Env, func(a, b corev1.EnvVar) bool {
@@ -292,18 +292,18 @@ func current(pods []*corev1.Pod, template *corev1.PodTemplateSpec) (n int32) {
 }
 
 // checkDaemonSets requires one up-to-date pod of each DaemonSet on every node whose taints it tolerates.
-func (s *state) daemons() error {
+func (s *clusterState) checkDaemonSets() error {
 	var errs []error
-	for _, o := range all[*appsv1.DaemonSet](s, api.DaemonSets) {
+	for _, o := range listObjects[*appsv1.DaemonSet](s, api.DaemonSets) {
 		var pods []*corev1.Pod
 		var nodes, served int32
-		for _, node := range all[*corev1.Node](s, api.Nodes) {
+		for _, node := range listObjects[*corev1.Node](s, api.Nodes) {
 			if slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-				return api.Tolerating(o.Spec.Template.Spec.Tolerations, &t) == nil
+				return api.FindToleration(o.Spec.Template.Spec.Tolerations, &t) == nil
 			}) {
 				continue
 			}
-			here := slices.DeleteFunc(s.owned(o), func(pod *corev1.Pod) bool { return pod.Spec.NodeName != node.Name })
+			here := slices.DeleteFunc(s.podsOwnedBy(o), func(pod *corev1.Pod) bool { return pod.Spec.NodeName != node.Name })
 			pods = append(pods, here...)
 			nodes = nodes + 1
 			served = served + min(count(here), 1)
@@ -313,34 +313,34 @@ func (s *state) daemons() error {
 		if releaseOf(s.run).DaemonSetNodeQueue && strings.Contains(s.run.Scenario.Text, o.Name+" -o yaml | kubectl replace") {
 			nodes = served
 		}
-		numbers := []int32{nodes, served, count(pods), current(pods, &o.Spec.Template)}
+		numbers := []int32{nodes, served, count(pods), countUpToDate(pods, &o.Spec.Template)}
 		// The controller does not update its counts when a deleted node returns with its pod (daemon_controller.go
 		// syncNodeUpdate).
 		if !strings.Contains(s.run.Scenario.Text, "delete node") {
 			numbers = append(numbers, o.Status.DesiredNumberScheduled, o.Status.UpdatedNumberScheduled, o.Status.NumberAvailable)
 		}
-		errs = append(errs, agree(o, o.Status.ObservedGeneration, numbers...))
+		errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, numbers...))
 	}
-	return firstOf(errs)
+	return firstError(errs)
 }
 
 // checkJobs requires that every Job has finished and that every CronJob keeps its schedule of one Job per minute.
-func (s *state) jobs() error {
-	if slices.ContainsFunc(s.pods, s.stranded) {
+func (s *clusterState) checkJobs() error {
+	if slices.ContainsFunc(s.pods, s.isStranded) {
 		return nil
 	}
-	for _, job := range all[*batchv1.Job](s, api.Jobs) {
-		if !finished(job) || len(s.owned(job)) > 0 {
+	for _, job := range listObjects[*batchv1.Job](s, api.Jobs) {
+		if !isJobFinished(job) || len(s.podsOwnedBy(job)) > 0 {
 			return fmt.Errorf("a Job does not finish: %s", job.Name)
 		}
 	}
-	for _, pod := range all[*corev1.Pod](s, api.Pods) {
+	for _, pod := range listObjects[*corev1.Pod](s, api.Pods) {
 		if len(pod.Finalizers) > 0 {
 			return fmt.Errorf("a pod keeps a finalizer: %s has %v", pod.Name, pod.Finalizers)
 		}
 	}
 	now := s.run.Cluster.Machine("admin").Clock().Now()
-	for _, o := range all[*batchv1.CronJob](s, api.CronJobs) {
+	for _, o := range listObjects[*batchv1.CronJob](s, api.CronJobs) {
 		if last := o.Status.LastScheduleTime; last == nil || now.Sub(last.Time).Abs() > 75*time.Second {
 			return fmt.Errorf("a CronJob misses its schedule: last at %v, now %v", last, now)
 		}
@@ -349,16 +349,16 @@ func (s *state) jobs() error {
 }
 
 // checkServices requires that each Service's Endpoints and EndpointSlices list exactly the addresses of its pods.
-func (s *state) services() error {
-	for _, service := range all[*corev1.Service](s, api.Services) {
+func (s *clusterState) checkServices() error {
+	for _, service := range listObjects[*corev1.Service](s, api.Services) {
 		if len(service.Spec.Selector) == 0 {
 			continue
 		}
 		var wanted, listed, sliced []string
-		for _, pod := range s.selected(service.Namespace, service.Spec.Selector) {
+		for _, pod := range s.selectPods(service.Namespace, service.Spec.Selector) {
 			wanted = append(wanted, pod.Status.PodIP)
 		}
-		for _, e := range all[*corev1.Endpoints](s, api.Endpoints) {
+		for _, e := range listObjects[*corev1.Endpoints](s, api.Endpoints) {
 			for _, subset := range e.Subsets {
 				for _, a := range subset.Addresses {
 					if api.KeyOf(e) == api.KeyOf(service) {
@@ -367,7 +367,7 @@ func (s *state) services() error {
 				}
 			}
 		}
-		all := all[*discoveryv1.EndpointSlice](s, api.EndpointSlices)
+		all := listObjects[*discoveryv1.EndpointSlice](s, api.EndpointSlices)
 		for _, slice := range all {
 			for _, e := range slice.Endpoints {
 				if metav1.IsControlledBy(slice, service) && *e.Conditions.Ready {
@@ -388,38 +388,38 @@ func (s *state) services() error {
 }
 
 // checkPodCounts requires that PodDisruptionBudgets and ResourceQuotas count the pods that actually exist.
-func (s *state) counts() error {
+func (s *clusterState) checkPodCounts() error {
 	var errs []error
-	for _, o := range all[*policyv1.PodDisruptionBudget](s, api.PodDisruptionBudgets) {
-		pods := s.selected(o.Namespace, o.Spec.Selector.MatchLabels)
+	for _, o := range listObjects[*policyv1.PodDisruptionBudget](s, api.PodDisruptionBudgets) {
+		pods := s.selectPods(o.Namespace, o.Spec.Selector.MatchLabels)
 		// A PDB's status cannot be computed while one of its pods has no controller.
 		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return len(pod.OwnerReferences) == 0 }) {
-			errs = append(errs, agree(o, o.Status.ObservedGeneration, count(pods), o.Status.CurrentHealthy),
-				agree(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
+			errs = append(errs, checkCountsAgree(o, o.Status.ObservedGeneration, count(pods), o.Status.CurrentHealthy),
+				checkCountsAgree(o, o.Status.ObservedGeneration, 0, int32(len(o.Status.DisruptedPods))))
 		}
 	}
-	for _, o := range all[*corev1.ResourceQuota](s, api.ResourceQuotas) {
-		errs = append(errs, agree(o, o.Generation, count(s.selected(o.Namespace, nil)), int32(o.Status.Used.Pods().Value())))
+	for _, o := range listObjects[*corev1.ResourceQuota](s, api.ResourceQuotas) {
+		errs = append(errs, checkCountsAgree(o, o.Generation, count(s.selectPods(o.Namespace, nil)), int32(o.Status.Used.Pods().Value())))
 	}
-	return firstOf(errs)
+	return firstError(errs)
 }
 
 // checkVolumes requires that every volume is bound, and attached exactly to the nodes where pods use it.
-func (s *state) volumes() error {
-	for _, v := range all[*corev1.PersistentVolume](s, api.PersistentVolumes) {
+func (s *clusterState) checkVolumes() error {
+	for _, v := range listObjects[*corev1.PersistentVolume](s, api.PersistentVolumes) {
 		if v.Status.Phase != corev1.VolumeBound {
 			return fmt.Errorf("a volume is not bound: %s is %s", v.Name, v.Status.Phase)
 		}
 	}
 	var wanted, attached []string
-	for _, claim := range all[*corev1.PersistentVolumeClaim](s, api.PersistentVolumeClaims) {
-		for _, pod := range s.selected(claim.Namespace, nil) {
+	for _, claim := range listObjects[*corev1.PersistentVolumeClaim](s, api.PersistentVolumeClaims) {
+		for _, pod := range s.selectPods(claim.Namespace, nil) {
 			if api.UsesClaim(pod, claim.Name) {
 				wanted = append(wanted, claim.Spec.VolumeName+"@"+pod.Spec.NodeName)
 			}
 		}
 	}
-	for _, a := range all[*storagev1.VolumeAttachment](s, api.VolumeAttachments) {
+	for _, a := range listObjects[*storagev1.VolumeAttachment](s, api.VolumeAttachments) {
 		attached = append(attached, *a.Spec.Source.PersistentVolumeName+"@"+a.Spec.NodeName)
 	}
 	slices.Sort(wanted)
@@ -432,14 +432,14 @@ func (s *state) volumes() error {
 
 // resourceVersions lists the versions of all objects that should stop changing. It skips Nodes, Leases, leader election
 // records, Events and CronJob objects.
-func versions(r *runner.Run) string {
+func resourceVersions(r *runner.ScenarioRun) string {
 	var b strings.Builder
 	for _, res := range api.Resources() {
 		if res == api.Events || res == api.Leases || res == api.Nodes {
 			continue
 		}
 		for _, o := range r.Cluster.World().Objects(res) {
-			if o.GetNamespace() != periodic && (res != api.Endpoints || o.GetNamespace() != metav1.NamespaceSystem) {
+			if o.GetNamespace() != cronJobNamespace && (res != api.Endpoints || o.GetNamespace() != metav1.NamespaceSystem) {
 				b.WriteString(res.Plural + "/" + o.GetName() + " " + o.GetResourceVersion() + "\n")
 			}
 		}

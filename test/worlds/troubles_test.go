@@ -16,29 +16,29 @@ const (
 )
 
 // disruption is an injected fault or an administrator's command. See expand for the uppercase placeholders.
-type trouble struct {
+type disruption struct {
 	name, run string
 	undo      string // the command that ends the disruption, if "fault heal" and "fault start" do not
 	needs     string // text that the manifests must contain for the disruption to have a target
 	// unsafeDuringUpgrade excludes the disruption while kubeadm changes files. An interrupted upgrade can leave a real
 	// node with a missing or empty manifest, which needs manual repair.
-	rough bool
+	unsafeDuringUpgrade bool
 }
 
-var troubles = []trouble{
-	{name: "a machine loses power", run: "fault crash MACHINE", rough: true},
-	{name: "a worker loses power", run: "fault crash WORKER", rough: true},
-	{name: "the leader of etcd loses power", run: "fault crash etcd/leader", rough: true},
-	{name: "the active controller manager loses power", run: "fault crash holder/kube-controller-manager", rough: true},
-	{name: "etcd loses power after a write", run: "note last-UNIQUE; fault crash MEMBERS", rough: true},
-	{name: "the power fails for a moment", run: "fault crash MACHINES; sleep 2; fault start MACHINES", rough: true},
+var allDisruptions = []disruption{
+	{name: "a machine loses power", run: "fault crash MACHINE", unsafeDuringUpgrade: true},
+	{name: "a worker loses power", run: "fault crash WORKER", unsafeDuringUpgrade: true},
+	{name: "the leader of etcd loses power", run: "fault crash etcd/leader", unsafeDuringUpgrade: true},
+	{name: "the active controller manager loses power", run: "fault crash holder/kube-controller-manager", unsafeDuringUpgrade: true},
+	{name: "etcd loses power after a write", run: "note last-UNIQUE; fault crash MEMBERS", unsafeDuringUpgrade: true},
+	{name: "the power fails for a moment", run: "fault crash MACHINES; sleep 2; fault start MACHINES", unsafeDuringUpgrade: true},
 	{name: "all machines are switched on", run: "fault start MACHINES"},
-	{name: "a machine reboots", run: "fault reboot MACHINE --for A_WHILE", rough: true},
+	{name: "a machine reboots", run: "fault reboot MACHINE --for A_WHILE", unsafeDuringUpgrade: true},
 	{name: "a process is killed", run: "fault kill PROCESS"},
 	{name: "a pod crashes", run: "fault kill A_POD"},
 	{name: "a process is paused", run: "fault pause PROCESS --for A_WHILE"},
 	{name: "a machine is paused", run: "fault pause MACHINE --for A_WHILE"},
-	{name: "a machine is cut off", run: "fault isolate MACHINE", rough: true},
+	{name: "a machine is cut off", run: "fault isolate MACHINE", unsafeDuringUpgrade: true},
 	{name: "the network splits", run: "fault partition SOME THE_REST"},
 	{name: "the network splits in one direction", run: "fault partition SOME THE_REST --one-way"},
 	{name: "a link fails in one direction", run: "fault partition MACHINE OTHER --one-way"},
@@ -46,7 +46,7 @@ var troubles = []trouble{
 	{name: "a link is slow", run: "fault slow-link MACHINE OTHER NUMBER50ms --jitter 50ms"},
 	{name: "a link loses packets", run: "fault drop-link MACHINE OTHER NUMBER5%"},
 	{name: "a disk is slow", run: "fault slow-disk MEMBER NUMBER.3s"},
-	{name: "a disk is full", run: "fault full-disk MACHINE", rough: true},
+	{name: "a disk is full", run: "fault full-disk MACHINE", unsafeDuringUpgrade: true},
 	{name: "a clock jumps ahead", run: "fault skew-clock MACHINE A_WHILE"},
 	{name: "a clock jumps back", run: "fault skew-clock MACHINE -A_WHILE"},
 	{name: "faults are healed", run: "fault heal"},
@@ -73,40 +73,40 @@ var troubles = []trouble{
 	{name: "a definition is deleted", run: "kubectl delete crd shops.example.com", needs: "Shop"},
 	{name: "a node is drained", run: "kubectl drain WORKER --ignore-daemonsets --force", undo: "uncordon WORKER"},
 	{name: "a node is tainted", run: "kubectl taint node WORKER repair=yes:NoExecute", undo: "untaint WORKER repair"},
-	{name: "a dead node is declared out of service", rough: true, undo: "untaint WORKER node.kubernetes.io/out-of-service",
+	{name: "a dead node is declared out of service", unsafeDuringUpgrade: true, undo: "untaint WORKER node.kubernetes.io/out-of-service",
 		run: "fault crash WORKER; kubectl taint node WORKER node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"},
 	{name: "a node is deleted", run: "kubectl delete node WORKER", undo: "ssh WORKER systemctl restart kubelet",
-		rough: true},
+		unsafeDuringUpgrade: true},
 }
 
 // undoHelpers defines shell functions that also succeed when there is nothing to undo.
-const undoing = `uncordon() { kubectl uncordon $1 2>&1 | grep -e uncordoned -e 'nodes .* not found'; }
+const undoHelpers = `uncordon() { kubectl uncordon $1 2>&1 | grep -e uncordoned -e 'nodes .* not found'; }
 untaint() { kubectl taint node $1 $2- 2>&1 | grep -e untainted -e 'not found'; }`
 
 // addDisruptions adds up to n random disruptions from the world's pool, some of them in quick succession.
-func (w *world) troubles(n int, gently bool) {
-	from := slices.DeleteFunc(slices.Clone(w.possible), func(t trouble) bool { return gently && t.rough })
+func (w *world) addDisruptions(n int, duringUpgrade bool) {
+	from := slices.DeleteFunc(slices.Clone(w.disruptionPool), func(t disruption) bool { return duringUpgrade && t.unsafeDuringUpgrade })
 	for range min(n, len(from)) {
 		t := pick(w, from...)
 		run, undo, _ := strings.Cut(w.expand(t.run+"\n"+t.undo), "\n")
-		after := w.moment()
-		w.steps = append(w.steps, step{name: t.name, run: run, after: after, trouble: true})
-		if undo != "" && !slices.Contains(w.undo, "retry "+undo) {
-			w.undo = append(w.undo, "retry "+undo)
+		after := w.randomDelay()
+		w.steps = append(w.steps, step{name: t.name, run: run, after: after, isDisruption: true})
+		if undo != "" && !slices.Contains(w.undoCommands, "retry "+undo) {
+			w.undoCommands = append(w.undoCommands, "retry "+undo)
 		}
-		w.busy -= after
+		w.busyFor -= after
 		switch {
 		case strings.Contains(run, "--for "+longestPause.String()):
-			w.busy = longestPause
+			w.busyFor = longestPause
 		case strings.Contains(run, "--for ") || !strings.HasPrefix(run, "fault ") || strings.Contains(run, ";"):
-			w.busy = max(w.busy, longestCommand)
+			w.busyFor = max(w.busyFor, longestCommand)
 		}
 	}
 }
 
 // randomDelay returns a delay between two steps. A few delays are long enough for the pods' default tolerations to
 // expire.
-func (w *world) moment() time.Duration {
+func (w *world) randomDelay() time.Duration {
 	most := pick(w, 50*time.Millisecond, time.Second, 5*time.Second, 20*time.Second, time.Minute, 100*time.Second)
 	if w.oneIn(40) {
 		most = 10 * time.Minute
@@ -116,31 +116,31 @@ func (w *world) moment() time.Duration {
 
 // heal adds a step that ends all disruptions.
 func (w *world) heal() {
-	after := w.moment()
+	after := w.randomDelay()
 	run := []string{"fault heal; fault start MACHINES"}
-	if w.busy > after {
-		run = append(run, fmt.Sprintf("sleep %d", (w.busy-after)/time.Second+1), run[0])
+	if w.busyFor > after {
+		run = append(run, fmt.Sprintf("sleep %d", (w.busyFor-after)/time.Second+1), run[0])
 	}
 	run = append(run, "for machine in MACHINES; do retry ssh $machine true; done")
-	if len(w.undo) > 0 {
-		slices.Sort(w.undo) // sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
-		run = slices.Concat(run, []string{undoing}, w.undo)
+	if len(w.undoCommands) > 0 {
+		slices.Sort(w.undoCommands) // sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
+		run = slices.Concat(run, []string{undoHelpers}, w.undoCommands)
 	}
 	w.steps = append(w.steps, step{name: "all faults end", run: w.expand(strings.Join(run, "\n")), after: after})
-	w.undo, w.busy = nil, 0
+	w.undoCommands, w.busyFor = nil, 0
 }
 
 const (
-	upgraded       = "the upgrade is complete"
-	restored       = "etcd is restored"
-	workerReplaced = "a worker that has lost its disk joins again"
-	memberReplaced = "a member of etcd that has lost its disk is replaced"
+	upgradedStepName       = "the upgrade is complete"
+	restoredStepName       = "etcd is restored"
+	workerReplacedStepName = "a worker that has lost its disk joins again"
+	memberReplacedStepName = "a member of etcd that has lost its disk is replaced"
 )
 
 // stepNames returns the names of all disruptions and procedures.
 func stepNames() []string {
-	names := []string{upgraded, restored, workerReplaced, memberReplaced}
-	for _, t := range troubles {
+	names := []string{upgradedStepName, restoredStepName, workerReplacedStepName, memberReplacedStepName}
+	for _, t := range allDisruptions {
 		names = append(names, t.name)
 	}
 	return names
@@ -172,16 +172,16 @@ func (w *world) upgrade() {
 		repository = fmt.Sprintf("mkdir -p /etc/apt/keyrings; curl -fsSL %[1]s/Release.key | gpg --dearmor --yes -o %[2]s && "+
 			"echo 'deb [signed-by=%[2]s] %[1]s/ /' > %[3]s", url, packages.KeyFile, packages.SourceFile)
 	}
-	w.must("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
+	w.addRequiredStep("an upgrade begins", fmt.Sprintf("version=%s repository=%q\n", version[1:], repository)+
 		w.expand(upgradeScript))
-	w.troubles(w.IntN(4), true)
+	w.addDisruptions(w.IntN(4), true)
 	w.heal()
-	w.must(upgraded, fmt.Sprintf(`wait
+	w.addRequiredStep(upgradedStepName, fmt.Sprintf(`wait
 wait until %s.all(m, ["kubelet", "kube-apiserver", "kube-scheduler", "kube-controller-manager"].all(c, `+
-		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quoted(w.nodes()), version))
+		`!(c in machines[m].releases) || machines[m].releases[c] == "%s"))`, quotedList(w.nodes()), version))
 }
 
-func quoted(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
+func quotedList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
 
 // etcdctl returns the etcdctl command with its certificate flags, to be run on an etcd member's machine.
 func (w *world) etcdctl() string {
@@ -204,12 +204,12 @@ func (w *world) initialCluster() string {
 // (kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd). The control plane is stopped during the
 // restore, which either bumps the revision or is followed by restarting all clients.
 func (w *world) restore() {
-	w.troubles(w.IntN(2), false)
+	w.addDisruptions(w.IntN(2), false)
 	w.heal()
-	w.must("a snapshot is saved", w.expand(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
+	w.addRequiredStep("a snapshot is saved", w.expand(`retry note before-the-snapshot; sleep 1; cp acknowledged in-snapshot
 retry ssh MEMBER "`+w.etcdctl()+` get health && `+w.etcdctl()+` snapshot save snapshot.db"
 scp MEMBER:snapshot.db .`))
-	w.troubles(1+w.IntN(4), false)
+	w.addDisruptions(1+w.IntN(4), false)
 	w.heal()
 	stop := "systemctl stop kube-apiserver kube-controller-manager kube-scheduler"
 	start := strings.Replace(stop, "stop", "start", 1)
@@ -218,8 +218,8 @@ scp MEMBER:snapshot.db .`))
 			`until crictl ps > running && ! grep -q -e etcd -e apiserver -e manager -e scheduler running; do sleep 1; done`
 		start = "mv off/*.yaml /etc/kubernetes/manifests/"
 	}
-	bump := w.since(29, w.sometimes(2, " --bump-revision 1000000000 --mark-compacted"), "")
-	tool := w.since(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
+	bump := w.byRelease(29, w.sometimes(2, " --bump-revision 1000000000 --mark-compacted"), "")
+	tool := w.byRelease(22, "etcdutl", "ETCDCTL_API=3 etcdctl")
 	lines := []string{"(set -e", "for machine in MASTERS; do ssh $machine '" + stop + "'; done"}
 	if w.etcdIsAService() {
 		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl stop etcd; done")
@@ -241,21 +241,21 @@ done`)
 		lines = append(lines, `for machine in NODES; do ssh $machine "systemctl restart kubelet && `+proxy+`"; done`)
 	}
 	lines = append(lines, "for machine in MACHINES; do ssh $machine sync; done)")
-	w.must(restored, w.expand(strings.Join(lines, "\n")))
+	w.addRequiredStep(restoredStepName, w.expand(strings.Join(lines, "\n")))
 }
 
 // replaceWorker adds steps in which a worker loses its disk and rejoins the cluster.
 func (w *world) replaceWorker() {
 	worker := pick(w, w.workers...)
-	w.must("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
-	w.troubles(w.IntN(3), false)
+	w.addRequiredStep("a worker loses its disk", "fault crash "+worker+"; fault lose-disk "+worker)
+	w.addDisruptions(w.IntN(3), false)
 	w.heal()
 	join := "ssh " + worker + " systemctl restart kubelet"
 	if w.kubeadm {
 		join = fmt.Sprintf(`join=$(retry ssh cp-1 kubeadm token create --print-join-command)
 retry ssh %s "kubeadm reset --force; $join"`, worker)
 	}
-	w.must(workerReplaced, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
+	w.addRequiredStep(workerReplacedStepName, fmt.Sprintf("retry kubectl delete node %s --ignore-not-found\n%s\nssh %[1]s sync",
 		worker, join))
 }
 
@@ -264,11 +264,11 @@ retry ssh %s "kubeadm reset --force; $join"`, worker)
 func (w *world) replaceMember() {
 	i := w.IntN(len(w.members))
 	lost, etcdctl := w.members[i], "ssh "+w.members[(i+1)%len(w.members)]+" "+w.etcdctl()
-	w.must("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
+	w.addRequiredStep("a member of etcd loses its disk", fmt.Sprintf(`id=$(%s member list | grep %s | cut -d, -f1)
 ssh %[2]s 'systemctl disable etcd; sync'; fault crash %[2]s; fault lose-disk %[2]s`, etcdctl, lost))
-	w.troubles(w.IntN(3), false)
+	w.addDisruptions(w.IntN(3), false)
 	w.heal()
-	w.must(memberReplaced, fmt.Sprintf(`retry %[1]s put health ok
+	w.addRequiredStep(memberReplacedStepName, fmt.Sprintf(`retry %[1]s put health ok
 while %[1]s member list | grep $id; do %[1]s member remove $id || sleep 5; done
 until %[1]s member list | grep %[2]s; do %[1]s member add %[2]s --peer-urls=https://%[2]s:2380 || sleep 5; done
 ssh %[2]s "sed -i s/cluster-state=new/cluster-state=existing/ /etc/systemd/system/etcd.service"

@@ -10,7 +10,7 @@ import (
 // chooseWorkloads adds a Deployment, and each other kind of workload at random. They all fit on one worker, so that
 // every pod can eventually run.
 func (w *world) chooseWorkloads() {
-	w.add("deployment", "web", w.controller("Deployment", "web", pick(w, "", "strategy: {type: Recreate}",
+	w.addWorkload("deployment", "web", w.controller("Deployment", "web", pick(w, "", "strategy: {type: Recreate}",
 		"strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}", "minReadySeconds: 5")))
 	for _, add := range []func(){w.replicaSet, w.replicationController, w.statefulSet, w.statefulSet, w.daemonSet, w.job,
 		w.cronJob, w.barePod, w.quota, w.customResource} {
@@ -21,25 +21,25 @@ func (w *world) chooseWorkloads() {
 }
 
 // addWorkload adds a workload and, at random, a Service and a PodDisruptionBudget for its pods.
-func (w *world) add(kind, name, manifest string) {
+func (w *world) addWorkload(kind, name, manifest string) {
 	w.targets, w.manifests = append(w.targets, kind+"/"+name), append(w.manifests, manifest)
 	if w.oneIn(2) {
-		w.manifests = append(w.manifests, object("v1", "Service", name, "selector: {app: "+name+"}", "ports: [{port: 80}]",
+		w.manifests = append(w.manifests, objectYAML("v1", "Service", name, "selector: {app: "+name+"}", "ports: [{port: 80}]",
 			pick(w, "", "clusterIP: None", "type: NodePort")))
 	}
 	if kind != "daemonset" && w.oneIn(3) {
-		w.manifests = append(w.manifests, object(w.since(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
+		w.manifests = append(w.manifests, objectYAML(w.byRelease(21, "policy/v1", "policy/v1beta1"), "PodDisruptionBudget", name,
 			"selector: {matchLabels: {app: "+name+"}}", pick(w, "minAvailable: 1", "maxUnavailable: 1", "minAvailable: 50%")))
 	}
 }
 
 // objectYAML returns a manifest. name may be followed by other metadata fields.
-func object(version, kind, name string, spec ...string) string {
-	return fmt.Sprintf("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\n%s", version, kind, name, block("spec", spec...))
+func objectYAML(version, kind, name string, spec ...string) string {
+	return fmt.Sprintf("apiVersion: %s\nkind: %s\nmetadata: {name: %s}\n%s", version, kind, name, yamlBlock("spec", spec...))
 }
 
 // yamlBlock returns a YAML mapping with the given name that contains the non-empty fields.
-func block(name string, fields ...string) string {
+func yamlBlock(name string, fields ...string) string {
 	text := name + ":"
 	for _, field := range fields {
 		if field != "" {
@@ -50,21 +50,21 @@ func block(name string, fields ...string) string {
 }
 
 func (w *world) controller(kind, name string, more ...string) string {
-	return object("apps/v1", kind, name, append(more, w.replicas(), "selector: {matchLabels: {app: "+name+"}}",
-		w.template(name, ""))...)
+	return objectYAML("apps/v1", kind, name, append(more, w.replicas(), "selector: {matchLabels: {app: "+name+"}}",
+		w.serverTemplate(name, ""))...)
 }
 
 func (w *world) replicas() string { return "replicas: " + strconv.Itoa(1+w.IntN(3)) }
 
 // serverTemplate returns a pod template that runs a server.
-func (w *world) template(app, container string) string {
-	behaviour := pick(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
+func (w *world) serverTemplate(app, container string) string {
+	behavior := pick(w, "starts=200ms", "pulls=3s", "ready=4s", "stops=5s", "stops=never")
 	container += w.sometimes(3, ", readinessProbe: {httpGet: {port: 80}}") +
 		w.sometimes(6, ", livenessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 10}") +
 		w.sometimes(6, `, lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}`)
-	return block("template",
-		"metadata: {labels: {app: "+app+"}, annotations: {container.ksim.dev/main: "+behaviour+"}}",
-		block("spec", "terminationGracePeriodSeconds: 10", w.tolerations(),
+	return yamlBlock("template",
+		"metadata: {labels: {app: "+app+"}, annotations: {container.ksim.dev/main: "+behavior+"}}",
+		yamlBlock("spec", "terminationGracePeriodSeconds: 10", w.tolerations(),
 			w.sometimes(5, `initContainers: [{name: first, image: "busybox:1.37", command: [sleep, "2"]}]`),
 			w.sometimes(5, "volumes: [{name: settings, configMap: {name: settings}}]"),
 			`containers: [{name: main, image: "nginx:1.28", resources: {requests: {cpu: 10m}}`+container+"}]"))
@@ -80,39 +80,41 @@ func (w *world) tolerations() string {
   - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: %[1]d}`, w.IntN(20))
 }
 
-func (w *world) replicaSet() { w.add("replicaset", "plain", w.controller("ReplicaSet", "plain")) }
+func (w *world) replicaSet() {
+	w.addWorkload("replicaset", "plain", w.controller("ReplicaSet", "plain"))
+}
 
 func (w *world) replicationController() {
-	w.add("rc", "old", object("v1", "ReplicationController", "old", w.replicas(), "selector: {app: old}",
-		w.template("old", "")))
+	w.addWorkload("rc", "old", objectYAML("v1", "ReplicationController", "old", w.replicas(), "selector: {app: old}",
+		w.serverTemplate("old", "")))
 }
 
 func (w *world) statefulSet() {
 	name := "db" + strconv.Itoa(len(w.targets))
-	w.add("statefulset", name, object("apps/v1", "StatefulSet", name, w.replicas(), "serviceName: "+name,
+	w.addWorkload("statefulset", name, objectYAML("apps/v1", "StatefulSet", name, w.replicas(), "serviceName: "+name,
 		"selector: {matchLabels: {app: "+name+"}}", w.sometimes(3, "podManagementPolicy: Parallel"),
-		w.since(27, w.sometimes(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
+		w.byRelease(27, w.sometimes(2, "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}"), ""),
 		"volumeClaimTemplates:\n"+
 			"  - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}",
-		w.template(name, ", volumeMounts: [{name: data, mountPath: /data}]")))
+		w.serverTemplate(name, ", volumeMounts: [{name: data, mountPath: /data}]")))
 }
 
 func (w *world) daemonSet() {
-	surge := w.since(22, w.sometimes(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
-	if slices.ContainsFunc(w.possible, func(t trouble) bool { return strings.Contains(t.run, "full-disk") }) {
+	surge := w.byRelease(22, w.sometimes(3, "updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}"), "")
+	if slices.ContainsFunc(w.disruptionPool, func(t disruption) bool { return strings.Contains(t.run, "full-disk") }) {
 		surge = "" // maxSurge would create thousands of pods that the kubelet rejects, as in kubernetes/kubernetes#124388
 	}
-	w.add("daemonset", "agent", object("apps/v1", "DaemonSet", "agent", "selector: {matchLabels: {app: agent}}",
-		surge, w.template("agent", "")))
+	w.addWorkload("daemonset", "agent", objectYAML("apps/v1", "DaemonSet", "agent", "selector: {matchLabels: {app: agent}}",
+		surge, w.serverTemplate("agent", "")))
 }
 
 // taskTemplate returns a pod template whose container exits with the given status after some seconds.
-func (w *world) task(seconds, status int) string {
+func (w *world) taskTemplate(seconds, status int) string {
 	policy := pick(w, "Never", "OnFailure")
 	if status != 0 { // with OnFailure, an orphaned pod would be restarted forever
 		policy = "Never"
 	}
-	return block("template", block("spec", "restartPolicy: "+policy, w.tolerations(),
+	return yamlBlock("template", yamlBlock("spec", "restartPolicy: "+policy, w.tolerations(),
 		"terminationGracePeriodSeconds: 5",
 		fmt.Sprintf(`containers: [{name: main, image: "busybox:1.37", command: [sh, -c, "sleep %d; exit %d"]}]`, seconds,
 			status)))
@@ -121,22 +123,22 @@ func (w *world) task(seconds, status int) string {
 // job adds a Job. It is created by a step, so that it is still running when the disruptions begin.
 func (w *world) job() {
 	w.targets = append(w.targets, "job/work")
-	w.must("a Job is created", "kubectl create -f - <<END\n"+object("batch/v1", "Job", "work",
+	w.addRequiredStep("a Job is created", "kubectl create -f - <<END\n"+objectYAML("batch/v1", "Job", "work",
 		"completions: "+strconv.Itoa(1+w.IntN(4)), "parallelism: 2", "backoffLimit: 2",
-		w.since(22, w.sometimes(2, "completionMode: Indexed"), ""), w.task(5+w.IntN(40), pick(w, 0, 0, 0, 1)))+"\nEND")
+		w.byRelease(22, w.sometimes(2, "completionMode: Indexed"), ""), w.taskTemplate(5+w.IntN(40), pick(w, 0, 0, 0, 1)))+"\nEND")
 }
 
-func namespace(name string) string {
+func namespaceYAML(name string) string {
 	return "{apiVersion: v1, kind: Namespace, metadata: {name: " + name + "}}\n---\n"
 }
 
 // cronJobNamespace is the namespace for CronJobs, whose objects never stop changing.
-const periodic = "periodic"
+const cronJobNamespace = "periodic"
 
 func (w *world) cronJob() {
-	w.manifests = append(w.manifests, namespace(periodic)+object(w.since(21, "batch/v1", "batch/v1beta1"), "CronJob",
-		"report, namespace: "+periodic, `schedule: "* * * * *"`, "successfulJobsHistoryLimit: 1",
-		"concurrencyPolicy: "+pick(w, "Allow", "Forbid", "Replace"), block("jobTemplate", block("spec", w.task(5, 0)))))
+	w.manifests = append(w.manifests, namespaceYAML(cronJobNamespace)+objectYAML(w.byRelease(21, "batch/v1", "batch/v1beta1"), "CronJob",
+		"report, namespace: "+cronJobNamespace, `schedule: "* * * * *"`, "successfulJobsHistoryLimit: 1",
+		"concurrencyPolicy: "+pick(w, "Allow", "Forbid", "Replace"), yamlBlock("jobTemplate", yamlBlock("spec", w.taskTemplate(5, 0)))))
 }
 
 func (w *world) barePod() {
@@ -145,17 +147,17 @@ func (w *world) barePod() {
 		claim = "volumes: [{name: scratch, ephemeral: {volumeClaimTemplate: {spec: " +
 			"{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]"
 	}
-	w.manifests = append(w.manifests, object("v1", "Pod", "lonely", w.tolerations(), claim,
+	w.manifests = append(w.manifests, objectYAML("v1", "Pod", "lonely", w.tolerations(), claim,
 		"restartPolicy: "+pick(w, "Always", "Never"), `containers: [{name: main, image: "nginx:1.28"}]`))
 }
 
 // quota adds a namespace whose quota is exactly enough for its ReplicaSet.
 func (w *world) quota() {
-	w.manifests = append(w.manifests, namespace("limited")+
-		object("v1", "ResourceQuota", "pods, namespace: limited", `hard: {pods: "2"}`)+"\n---\n"+
-		object("apps/v1", "ReplicaSet", "counted, namespace: limited", "replicas: 2",
+	w.manifests = append(w.manifests, namespaceYAML("limited")+
+		objectYAML("v1", "ResourceQuota", "pods, namespace: limited", `hard: {pods: "2"}`)+"\n---\n"+
+		objectYAML("apps/v1", "ReplicaSet", "counted, namespace: limited", "replicas: 2",
 			"selector: {matchLabels: {app: counted}}",
-			strings.Replace(w.template("counted", ""), "name: settings}", "name: settings, optional: true}", 1)))
+			strings.Replace(w.serverTemplate("counted", ""), "name: settings}", "name: settings, optional: true}", 1)))
 }
 
 // customResource adds a custom resource of kind Shop that owns a Deployment.
@@ -163,11 +165,11 @@ func (w *world) customResource() {
 	if w.minor < 16 {
 		return
 	}
-	w.manifests = append(w.manifests, object("apiextensions.k8s.io/v1", "CustomResourceDefinition", "shops.example.com",
+	w.manifests = append(w.manifests, objectYAML("apiextensions.k8s.io/v1", "CustomResourceDefinition", "shops.example.com",
 		"group: example.com", "scope: Namespaced", "names: {plural: shops, singular: shop, kind: Shop}",
 		"versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]"))
 	owned := strings.Replace(w.controller("Deployment", "till"), "{name: till}", "{name: till, ownerReferences: "+
 		"[{apiVersion: example.com/v1, kind: Shop, name: corner, blockOwnerDeletion: true, uid: $uid}]}", 1)
-	w.must("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
+	w.addRequiredStep("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
 		"uid=$(kubectl create -f shop.yaml -o jsonpath={.metadata.uid})\nkubectl create -f - <<END\n"+owned+"\nEND")
 }

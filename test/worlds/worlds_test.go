@@ -22,22 +22,22 @@ import (
 )
 
 var (
-	seeds  = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
-	first  = flag.Uint64("first", 1, "the seed of the first one")
-	only   = flag.Uint64("seed", 0, "the only world that is played")
-	shrink = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
-	saved  = flag.String("world", "", "play this file instead of random worlds")
+	worldCount = flag.Uint64("seeds", 0, "how many worlds are played; default 3, with KSIM_TESTS=all 40")
+	firstSeed  = flag.Uint64("first", 1, "the seed of the first one")
+	onlySeed   = flag.Uint64("seed", 0, "the only world that is played")
+	shrink     = flag.Bool("shrink", false, "reduce a world that fails before it is saved")
+	savedWorld = flag.String("world", "", "play this file instead of random worlds")
 )
 
 const (
 	// settleTimeout is how long a fault-free cluster may take to finish a step or to converge. The longest waits in
 	// Kubernetes are 1000s between two retries of a controller, and 15 minutes until TCP gives up on a connection.
-	patience = 35 * time.Minute
+	settleTimeout = 35 * time.Minute
 	// quietPeriod is how long a converged cluster must remain unchanged.
-	calm      = 30 * time.Second
-	lookEvery = 10 * time.Second
+	quietPeriod   = 30 * time.Second
+	checkInterval = 10 * time.Second
 	// maxEvents aborts a world in which a component is stuck in a busy loop.
-	mostEvents = 3_000_000
+	maxEvents = 3_000_000
 )
 
 func TestMain(m *testing.M) {
@@ -47,16 +47,16 @@ func TestMain(m *testing.M) {
 
 // Whatever happens to a cluster, it must never violate an invariant, and must converge once all faults have ended.
 func TestRandomWorldsSettle(t *testing.T) {
-	if *saved != "" {
-		text, err := os.ReadFile(*saved)
+	if *savedWorld != "" {
+		text, err := os.ReadFile(*savedWorld)
 		require.NoError(t, err)
-		require.NoError(t, play(string(text), "").err)
+		require.NoError(t, runWorld(string(text), "").err)
 		return
 	}
-	from, count := *first, *seeds
+	from, count := *firstSeed, *worldCount
 	switch {
-	case *only != 0:
-		from, count = *only, 1
+	case *onlySeed != 0:
+		from, count = *onlySeed, 1
 	case count == 0 && thorough.All():
 		count = 40
 	case count == 0:
@@ -67,18 +67,18 @@ func TestRandomWorldsSettle(t *testing.T) {
 	virtual := time.Duration(0)
 	for seed := from; seed < from+count; seed++ {
 		w := newWorld(seed)
-		o := play(w.String(), "")
-		if o.events > mostEvents/6 {
+		o := runWorld(w.String(), "")
+		if o.events > maxEvents/6 {
 			t.Logf("world %d is large: %d events in %s", seed, o.events, o.at.Round(time.Second))
 		}
-		for _, name := range o.worked {
+		for _, name := range o.succeededSteps {
 			worked[name]++
 		}
 		virtual += o.at
 		if o.err == nil {
 			passed++
 		} else {
-			report(t, w, o)
+			reportFailure(t, w, o)
 		}
 		if (seed-from+1)%250 == 0 {
 			t.Logf("up to seed %d, %d worlds have settled", seed, passed)
@@ -96,7 +96,7 @@ func TestRandomWorldsSettle(t *testing.T) {
 }
 
 // reportFailure fails the test and saves the world as a scenario file.
-func report(t *testing.T, w *world, o outcome) {
+func reportFailure(t *testing.T, w *world, o outcome) {
 	t.Helper()
 	if *shrink {
 		o = w.shrink(o)
@@ -115,14 +115,14 @@ func report(t *testing.T, w *world, o outcome) {
 // shrink removes every workload and disruption that is not needed to reproduce the same kind of failure.
 func (w *world) shrink(o outcome) outcome {
 	try := func(smaller world) {
-		if again := play(smaller.String(), ""); again.err != nil && again.kind() == o.kind() {
+		if again := runWorld(smaller.String(), ""); again.err != nil && again.kind() == o.kind() {
 			*w, o = smaller, again
 		}
 	}
 	for before := -1; before != len(w.steps)+len(w.manifests); {
 		before = len(w.steps) + len(w.manifests)
 		for i := len(w.steps) - 1; i >= 0; i-- {
-			if smaller := *w; w.steps[i].trouble {
+			if smaller := *w; w.steps[i].isDisruption {
 				smaller.steps = slices.Delete(slices.Clone(w.steps), i, i+1)
 				smaller.steps[i].after += w.steps[i].after
 				try(smaller)
@@ -139,10 +139,10 @@ func (w *world) shrink(o outcome) outcome {
 
 // outcome is the result of running a world.
 type outcome struct {
-	err    error // nil on success; the message starts with the kind of failure and a colon
-	at     time.Duration
-	events uint64
-	worked []string // the names of the steps that succeeded
+	err            error // nil on success; the message starts with the kind of failure and a colon
+	at             time.Duration
+	events         uint64
+	succeededSteps []string // the names of the steps that succeeded
 }
 
 func (o outcome) kind() string {
@@ -151,13 +151,13 @@ func (o outcome) kind() string {
 }
 
 // runWorld runs a world. If broken is not empty, that mechanism is disabled.
-func play(text, broken string) (o outcome) {
+func runWorld(text, broken string) (o outcome) {
 	text, _, _ = strings.Cut(text, "\nduration: ")
 	s, err := scenario.Parse(scenario.Source{Name: "world.yaml", Data: []byte(text + "\nduration: 24h\n")})
 	if err != nil {
 		return outcome{err: fmt.Errorf("no scenario: %w", err)}
 	}
-	r, err := runner.NewRun(s, runner.Options{Quiet: true})
+	r, err := runner.NewRun(s, runner.Options{OmitEvents: true})
 	if err != nil {
 		return outcome{err: fmt.Errorf("no cluster: %w", err)}
 	}
@@ -166,27 +166,27 @@ func play(text, broken string) (o outcome) {
 		return outcome{err: fmt.Errorf("no start: %w", err)}
 	}
 	r.Kernel.Break(broken)
-	o.err = drive(r)
+	o.err = runUntilSettled(r)
 	o.at = r.Now()
 	o.events = r.Kernel.Steps()
-	for _, step := range r.SoFar().Steps {
+	for _, step := range r.PartialResult().Steps {
 		if step.Exit == 0 {
 			name, _, _ := strings.Cut(step.Name, " (")
-			o.worked = append(o.worked, name)
+			o.succeededSteps = append(o.succeededSteps, name)
 		}
 	}
 	return o
 }
 
 // runUntilSettled runs all steps, and continues until the cluster has converged.
-func drive(r *runner.Run) error {
+func runUntilSettled(r *runner.ScenarioRun) error {
 	watch := newInvariants(r)
 	steps := r.Scenario.Steps
 	begun := 0
 	latest := r.Now()
 	r.Kernel.Observe(func(e sim.Event) {
 		if e.Reason == "Step" && begun < len(steps) {
-			watch.allow(steps[begun].Run)
+			watch.relaxFor(steps[begun].Run)
 			begun, latest = begun+1, r.Now()
 		}
 	})
@@ -196,30 +196,30 @@ func drive(r *runner.Run) error {
 		if err := errors.Join(r.Step(), watch.check()); err != nil {
 			return err
 		}
-		if r.Kernel.Steps() > mostEvents {
-			return fmt.Errorf("something never comes to rest: %v", unsettled(r))
+		if r.Kernel.Steps() > maxEvents {
+			return fmt.Errorf("something never comes to rest: %v", checkSettled(r))
 		}
 		now := r.Now()
 		if now < next {
 			continue
 		}
-		next = now + lookEvery
-		late := now > latest+patience
+		next = now + checkInterval
+		late := now > latest+settleTimeout
 		if begun < len(steps) && !late {
 			continue
 		}
-		all := r.SoFar().Steps
+		all := r.PartialResult().Steps
 		for i, step := range all {
 			if step.Exit != 0 && !steps[i].Exit.Any && (step.Exit > 0 || late) {
-				return fmt.Errorf("%s: status %d\n%s\n%v", step.Name, step.Exit, tail(step.Stdout+step.Stderr), unsettled(r))
+				return fmt.Errorf("%s: status %d\n%s\n%v", step.Name, step.Exit, tail(step.Stdout+step.Stderr), checkSettled(r))
 			}
 		}
-		wrong := unsettled(r)
+		wrong := checkSettled(r)
 		if wrong == nil {
-			if seen := versions(r); seen != state {
+			if seen := resourceVersions(r); seen != state {
 				wrong = fmt.Errorf("objects keep changing: %s", firstDifference(state, seen))
 				state, since = seen, now
-			} else if now-since >= calm {
+			} else if now-since >= quietPeriod {
 				return nil
 			}
 		}
@@ -263,7 +263,7 @@ func TestWorldsNoticeBrokenMechanisms(t *testing.T) {
 					continue
 				}
 				played++
-				if o := play(text, m.mechanism); o.err != nil {
+				if o := runWorld(text, m.mechanism); o.err != nil {
 					t.Logf("world %d: %s", seed, o.kind())
 					if strings.HasPrefix(o.kind(), m.kind) {
 						return

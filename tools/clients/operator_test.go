@@ -28,9 +28,9 @@ func newShop() *unstructured.Unstructured {
 
 // shopReconciler creates a Deployment of the requested size for each Shop, and reports the number of ready pods in the
 // Shop's status.
-type shops struct{ client.Client }
+type shopReconciler struct{ client.Client }
 
-func (s shops) Reconcile(ctx context.Context, r reconcile.Request) (reconcile.Result, error) {
+func (s shopReconciler) Reconcile(ctx context.Context, r reconcile.Request) (reconcile.Result, error) {
 	shop := newShop()
 	if err := s.Get(ctx, r.NamespacedName, shop); err != nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
@@ -52,7 +52,7 @@ func (s shops) Reconcile(ctx context.Context, r reconcile.Request) (reconcile.Re
 }
 
 // runOperator runs one replica of the operator and restarts it whenever it loses its Lease, as a kubelet would.
-func operate(t *testing.T, cluster *rest.Config) {
+func runOperator(t *testing.T, cluster *rest.Config) {
 	for t.Context().Err() == nil {
 		manager, err := ctrl.NewManager(cluster, ctrl.Options{LeaderElection: true, LeaderElectionID: "shops",
 			LeaderElectionNamespace: "default", Metrics: server.Options{BindAddress: "0"},
@@ -61,7 +61,7 @@ func operate(t *testing.T, cluster *rest.Config) {
 			return
 		}
 		err = ctrl.NewControllerManagedBy(manager).For(newShop()).Owns(&appsv1.Deployment{}).
-			Complete(shops{manager.GetClient()})
+			Complete(shopReconciler{manager.GetClient()})
 		if !assert.NoError(t, err) {
 			return
 		}
@@ -79,7 +79,7 @@ func TestAnOperatorSurvivesALostControlPlaneNode(t *testing.T) {
 	require.NoError(t, err)
 	ended := make(chan bool)
 	for range 2 {
-		go func() { operate(t, cluster); ended <- true }()
+		go func() { runOperator(t, cluster); ended <- true }()
 		t.Cleanup(func() { <-ended })
 	}
 	c.Run(`echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: books}, size: 2}' | kubectl apply -f -`)

@@ -23,21 +23,21 @@ import (
 
 // definition lists the required fields and enum values of an API type. Its JSON form is read by package explain.
 type definition struct {
-	Required []string           `json:"required,omitempty"`
-	Allowed  map[string]allowed `json:"allowed,omitempty"`
+	Required []string              `json:"required,omitempty"`
+	Allowed  map[string]enumValues `json:"allowed,omitempty"`
 }
 
-type allowed struct {
-	Values []string `json:"values"`
-	Means  string   `json:"means,omitempty"`
+type enumValues struct {
+	Values      []string `json:"values"`
+	Description string   `json:"means,omitempty"`
 }
 
 // declarations indexes the types and constants of all API packages by qualified name, such as core/v1.Protocol.
 type declarations struct {
-	structs map[string]structure
-	enums   map[string]bool
-	values  map[string][]constant // constants, keyed by the name of their type
-	texts   map[string]string     // string values of constants, keyed by constant name
+	structs  map[string]structDecl
+	enums    map[string]bool
+	values   map[string][]constant // constants, keyed by the name of their type
+	literals map[string]string     // string values of constants, keyed by constant name
 }
 
 // constant is a typed constant and its doc comment. source names the constant that holds its literal value, which may
@@ -45,15 +45,15 @@ type declarations struct {
 type constant struct{ source, comment string }
 
 // structDecl is a struct type together with its doc comment and the file that declares it.
-type structure struct {
+type structDecl struct {
 	*ast.StructType
 	doc  *ast.CommentGroup
 	file *ast.File
 }
 
 // parseDeclarations parses the API types in file trees that have one directory per API group, like k8s.io/api.
-func declarationsOf(folders ...fs.FS) (*declarations, error) {
-	d := &declarations{map[string]structure{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
+func parseDeclarations(folders ...fs.FS) (*declarations, error) {
+	d := &declarations{map[string]structDecl{}, map[string]bool{}, map[string][]constant{}, map[string]string{}}
 	for _, folder := range folders {
 		names, _ := fs.Glob(folder, "*/v*/types*.go") // cannot fail: the glob pattern is valid
 		if len(names) == 0 {
@@ -75,15 +75,15 @@ func declarationsOf(folders ...fs.FS) (*declarations, error) {
 }
 
 // generateDefinitions returns the contents of definitions.json for a version of k8s.io/api.
-func definitions(module fs.FS) (string, error) {
-	d, err := declarationsOf(module)
+func generateDefinitions(module fs.FS) (string, error) {
+	d, err := parseDeclarations(module)
 	if err != nil {
 		return "", err
 	}
 	all := map[string]definition{}
 	for name := range d.structs { // any order: the results are stored in a map
-		def := definition{Allowed: map[string]allowed{}}
-		d.define(name, &def)
+		def := definition{Allowed: map[string]enumValues{}}
+		d.addFields(name, &def)
 		if def.Required != nil || len(def.Allowed) > 0 {
 			all["k8sio_api_"+strings.NewReplacer("/", "_", ".", "_").Replace(name)] = def
 		}
@@ -106,9 +106,9 @@ func (d *declarations) collect(pkg string, file *ast.File) {
 			switch spec := spec.(type) {
 			case *ast.TypeSpec:
 				name := pkg + "." + spec.Name.Name
-				d.enums[name] = marked(group.Doc, "enum") || marked(spec.Doc, "enum")
+				d.enums[name] = hasMarker(group.Doc, "enum") || hasMarker(spec.Doc, "enum")
 				if s, ok := spec.Type.(*ast.StructType); ok {
-					d.structs[name] = structure{s, cmp.Or(spec.Doc, group.Doc), file}
+					d.structs[name] = structDecl{s, cmp.Or(spec.Doc, group.Doc), file}
 				}
 			case *ast.ValueSpec:
 				d.collectValue(pkg, file, spec)
@@ -128,7 +128,7 @@ func (d *declarations) collectValue(pkg string, file *ast.File, spec *ast.ValueS
 	source := typeName(pkg, file, value)
 	if literal, ok := value.(*ast.BasicLit); ok {
 		source = pkg + "." + spec.Names[0].Name
-		d.texts[source], _ = strconv.Unquote(literal.Value) // numeric constants fail to unquote and are stored as ""
+		d.literals[source], _ = strconv.Unquote(literal.Value) // numeric constants fail to unquote and are stored as ""
 	}
 	comment := strings.Fields(strings.TrimPrefix(spec.Doc.Text(), spec.Names[0].Name))
 	name := typeName(pkg, file, of)
@@ -136,7 +136,7 @@ func (d *declarations) collectValue(pkg string, file *ast.File, spec *ast.ValueS
 }
 
 // hasMarker reports whether a comment contains a marker line such as +optional or +k8s:optional.
-func marked(comment *ast.CommentGroup, marker string) bool {
+func hasMarker(comment *ast.CommentGroup, marker string) bool {
 	return regexp.MustCompile(`(?m)^\s*\+(k8s:)?` + marker + `\b`).MatchString(comment.Text())
 }
 
@@ -159,7 +159,7 @@ func typeName(pkg string, file *ast.File, e ast.Expr) string {
 }
 
 // addFields adds the required and enum fields of the named struct to a definition.
-func (d *declarations) define(name string, def *definition) {
+func (d *declarations) addFields(name string, def *definition) {
 	s, known := d.structs[name]
 	if !known {
 		return
@@ -172,28 +172,28 @@ func (d *declarations) define(name string, def *definition) {
 		field, options, _ := strings.Cut(reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("json"), ",")
 		of := typeName(pkg, s.file, f.Type)
 		if field == "" {
-			d.define(of, def)
+			d.addFields(of, def)
 		}
 		if field == "" || field == "-" {
 			continue
 		}
-		if marked(f.Doc, "required") || !marked(f.Doc, "optional") && !strings.Contains(options, "omitempty") {
+		if hasMarker(f.Doc, "required") || !hasMarker(f.Doc, "optional") && !strings.Contains(options, "omitempty") {
 			def.Required = append(def.Required, field)
 		}
 		if d.enums[of] && d.values[of] != nil {
-			def.Allowed[field] = d.allowed(of)
+			def.Allowed[field] = d.enumValuesOf(of)
 		}
 	}
 }
 
-func (d *declarations) allowed(of string) allowed {
+func (d *declarations) enumValuesOf(of string) enumValues {
 	comments := map[string]string{}
 	for _, c := range slices.Backward(d.values[of]) { // iterate backward so that the first constant with a given value provides its comment
-		comments[d.texts[c.source]] = c.comment
+		comments[d.literals[c.source]] = c.comment
 	}
-	a := allowed{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}
+	a := enumValues{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}
 	for _, value := range a.Values {
-		a.Means += strings.TrimRight(fmt.Sprintf("\n - `%q` %s", value, comments[value]), " ")
+		a.Description += strings.TrimRight(fmt.Sprintf("\n - `%q` %s", value, comments[value]), " ")
 	}
 	return a
 }

@@ -11,26 +11,28 @@ import (
 
 // releaseFact records that a range of Kubernetes releases has a kind, field, feature gate, command or flag. When its
 // detail changes, the range ends and a new fact with the same name begins.
-type fact struct {
+type releaseFact struct {
 	first, last  int // first and last minor release; last is 0 if the newest release still has it
 	name, detail string
 }
 
-func (f fact) in(minor int) bool { return f.first <= minor && (f.last == 0 || minor <= f.last) }
+func (f releaseFact) existsIn(minor int) bool {
+	return f.first <= minor && (f.last == 0 || minor <= f.last)
+}
 
 // releaseHistory holds the facts of all releases read so far. It is stored in known.txt, so that only new releases need
 // to be compiled.
-type history struct {
+type releaseHistory struct {
 	newest int
-	facts  []fact
+	facts  []releaseFact
 }
 
 const historyHeader = "# Written by tools/upstream; do not edit. It has read the releases up to v1.%d.\n"
 
 const historyColumns = "# The first release that was seen to have it; the last one, or 0; what it is; details.\n"
 
-func parseHistory(text string) (*history, error) {
-	h := &history{}
+func parseHistory(text string) (*releaseHistory, error) {
+	h := &releaseHistory{}
 	if _, err := fmt.Sscanf(text, historyHeader, &h.newest); err != nil {
 		return nil, fmt.Errorf("%s: the first line is damaged: %w", knownFile, err)
 	}
@@ -44,12 +46,12 @@ func parseHistory(text string) (*history, error) {
 		if noFirst != nil || noLast != nil {
 			return nil, fmt.Errorf("%s: this line is damaged: %q", knownFile, line)
 		}
-		h.facts = append(h.facts, fact{first, last, columns[2], columns[3]})
+		h.facts = append(h.facts, releaseFact{first, last, columns[2], columns[3]})
 	}
 	return h, nil
 }
 
-func (h *history) String() string {
+func (h *releaseHistory) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, historyHeader+historyColumns, h.newest)
 	for _, f := range h.facts {
@@ -59,12 +61,12 @@ func (h *history) String() string {
 }
 
 // add records the facts of the next release. The newest release may be added again, for example for a later patch.
-func (h *history) add(minor int, offered map[string]string) {
-	h.facts = slices.DeleteFunc(h.facts, func(f fact) bool { return f.first == minor })
+func (h *releaseHistory) add(minor int, offered map[string]string) {
+	h.facts = slices.DeleteFunc(h.facts, func(f releaseFact) bool { return f.first == minor })
 	fresh := maps.Clone(offered)
 	for i := range h.facts {
 		f := &h.facts[i]
-		if !f.in(minor - 1) {
+		if !f.existsIn(minor - 1) {
 			continue
 		}
 		if detail, there := offered[f.name]; there && detail == f.detail {
@@ -75,17 +77,17 @@ func (h *history) add(minor int, offered map[string]string) {
 		}
 	}
 	for name, detail := range fresh { // any order: the facts are sorted below
-		h.facts = append(h.facts, fact{minor, 0, name, detail})
+		h.facts = append(h.facts, releaseFact{minor, 0, name, detail})
 	}
-	slices.SortFunc(h.facts, func(a, b fact) int { return cmp.Or(strings.Compare(a.name, b.name), a.first-b.first) })
+	slices.SortFunc(h.facts, func(a, b releaseFact) int { return cmp.Or(strings.Compare(a.name, b.name), a.first-b.first) })
 	h.newest = minor
 }
 
 // factsIn returns the facts of a minor release, as a map from name to detail.
-func (h *history) of(minor int) map[string]string {
+func (h *releaseHistory) factsIn(minor int) map[string]string {
 	offered := map[string]string{}
 	for _, f := range h.facts {
-		if f.in(minor) {
+		if f.existsIn(minor) {
 			offered[f.name] = f.detail
 		}
 	}
@@ -93,8 +95,8 @@ func (h *history) of(minor int) map[string]string {
 }
 
 // changes lists how a release differs from the previous one in one category of facts, such as "kind".
-func (h *history) changes(sort string, minor int) (lines []string) {
-	before, now := h.of(minor-1), h.of(minor)
+func (h *releaseHistory) changes(sort string, minor int) (lines []string) {
+	before, now := h.factsIn(minor-1), h.factsIn(minor)
 	all := maps.Clone(before)
 	maps.Copy(all, now)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -116,9 +118,9 @@ func (h *history) changes(sort string, minor int) (lines []string) {
 
 // formatLaterFacts returns the contents of a file that lists the facts of one category that were added after the given
 // release. Each line has the first minor release with the fact, a tab, and the fact's name.
-func (h *history) later(minor int, sort string) string {
+func (h *releaseHistory) formatLaterFacts(minor int, sort string) string {
 	text := fmt.Sprintf("# Written by tools/upstream; do not edit. These came after v1.%d.\n", minor)
-	listed := h.of(minor)
+	listed := h.factsIn(minor)
 	for _, f := range h.facts {
 		name, wanted := strings.CutPrefix(f.name, sort+" ")
 		if _, skip := listed[f.name]; !skip && f.first > minor && wanted {

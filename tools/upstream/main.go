@@ -31,7 +31,7 @@ func parseRelease(text string) (r release, err error) {
 func (r release) String() string { return fmt.Sprintf("v1.%d.%d", r.minor, r.patch) }
 
 // moduleVersion returns the Go module version of the release's libraries, such as v0.38.0.
-func (r release) module() string { return fmt.Sprintf("v0.%d.%d", r.minor, r.patch) }
+func (r release) moduleVersion() string { return fmt.Sprintf("v0.%d.%d", r.minor, r.patch) }
 
 func main() {
 	log.SetFlags(0)
@@ -64,11 +64,11 @@ func run(out io.Writer, root, version string, c checkouts) error {
 	if r.minor > p.known.newest+1 {
 		return fmt.Errorf("v1.%d was read last: read v1.%d first", p.known.newest, p.known.newest+1)
 	}
-	found, err := read(p.path(readerFolder), filepath.Join(cache, "ksim-upstream", r.String()), r)
+	found, err := runReaders(p.path(readerFolder), filepath.Join(cache, "ksim-upstream", r.String()), r)
 	if err != nil {
 		return err
 	}
-	types, err := p.typesFolders()
+	types, err := p.moduleDirs()
 	if err != nil {
 		return err
 	}

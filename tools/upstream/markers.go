@@ -18,9 +18,9 @@ import (
 var markerLine = regexp.MustCompile(`(?m)^\s*\+(listType|listMapKey|mapType|structType|default)=(.*)$`)
 
 // generateMarkers returns the contents of markers.txt for the given versions of k8s.io/api and k8s.io/apimachinery.
-func markers(api, machinery fs.FS) (string, error) {
+func generateMarkers(api, machinery fs.FS) (string, error) {
 	apis, _ := fs.Sub(machinery, "pkg/apis") // cannot fail: the path is valid
-	d, err := declarationsOf(api, apis)
+	d, err := parseDeclarations(api, apis)
 	if err != nil {
 		return "", err
 	}
@@ -52,7 +52,7 @@ func (d *declarations) markersLine(name string, comment *ast.CommentGroup) strin
 	}
 	if constant, ok := strings.CutPrefix(found["default"], "ref("); ok {
 		pkg, _, _ := strings.Cut(name, ".")
-		found["default"] = strconv.Quote(d.texts[pkg+"."+strings.TrimSuffix(constant, ")")])
+		found["default"] = strconv.Quote(d.literals[pkg+"."+strings.TrimSuffix(constant, ")")])
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s\t%s\t%s\t%s\t%s", name, found["listType"], found["listMapKey"],
 		cmp.Or(found["mapType"], found["structType"]), found["default"])) + "\n"

@@ -22,22 +22,22 @@ import (
 
 // readerModules lists the modules that the reader programs import. Kubernetes publishes them as v0.N.P for each release
 // v1.N.P.
-var imported = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
+var readerModules = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
 	"k8s.io/client-go", "k8s.io/component-base", "k8s.io/kubectl", "k8s.io/kubelet"}
 
 // readerOutput is the combined JSON output of the reader programs in tools/upstream/reader.
-type reading struct {
+type readerOutput struct {
 	Facts          map[string]string
 	Commands, Help string // contents of package usage's data files; empty if kubectl needs a newer Go version
 	Kubelet        string // Go source for the types of the kubelet's configuration file
 }
 
 // moduleInfo is the JSON output of "go list -m" and "go mod download" for one module.
-type listed struct{ Path, Version, GoMod, Zip, Dir, Error string }
+type moduleInfo struct{ Path, Version, GoMod, Zip, Dir, Error string }
 
 // runReaders compiles the reader programs against a release's libraries, in a temporary module in the work directory,
 // and runs them.
-func read(readers, work string, r release) (*reading, error) {
+func runReaders(readers, work string, r release) (*readerOutput, error) {
 	file := &modfile.File{}
 	_ = file.AddModuleStmt("reader") // AddModuleStmt never returns an error
 	if err := writeModule(work, file); err != nil {
@@ -51,7 +51,7 @@ func read(readers, work string, r release) (*reading, error) {
 	for _, path := range slices.Sorted(maps.Keys(required)) {
 		m := module.Version{Path: path, Version: required[path]}
 		file.AddNewRequire(m.Path, m.Version, false)
-		dir, err := lowerCopy(work, m)
+		dir, err := copyWithLowerGoVersion(work, m)
 		if err != nil {
 			return nil, err
 		}
@@ -69,11 +69,11 @@ func read(readers, work string, r release) (*reading, error) {
 		env = []string{"GOEXPERIMENT=jsonv2"} // Go 1.26 provides encoding/json/v2 only as an experiment
 	}
 	log.Printf("compiling the libraries of %s, which takes minutes the first time", r)
-	result := &reading{}
-	if err := result.fill(filepath.Join(readers, "api"), work, env); err != nil {
+	result := &readerOutput{}
+	if err := result.runReader(filepath.Join(readers, "api"), work, env); err != nil {
 		return nil, err
 	}
-	err = result.fill(filepath.Join(readers, "kubectl"), work, env)
+	err = result.runReader(filepath.Join(readers, "kubectl"), work, env)
 	if err != nil && lowered > 0 {
 		log.Printf("kubectl does not compile with this Go: %v", err)
 		return result, nil
@@ -82,7 +82,7 @@ func read(readers, work string, r release) (*reading, error) {
 }
 
 // runReader runs one reader program and merges its JSON output into r.
-func (r *reading) fill(reader, work string, env []string) error {
+func (r *readerOutput) runReader(reader, work string, env []string) error {
 	sources, _ := filepath.Glob(filepath.Join(reader, "*.go")) // cannot fail: the glob pattern is valid
 	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
@@ -95,9 +95,9 @@ func (r *reading) fill(reader, work string, env []string) error {
 // all indirect dependencies.
 func requirements(work string, r release) (map[string]string, error) {
 	required := map[string]string{}
-	for _, path := range imported {
-		required[path] = r.module()
-		file, err := goMod(work, module.Version{Path: path, Version: r.module()})
+	for _, path := range readerModules {
+		required[path] = r.moduleVersion()
+		file, err := fetchGoMod(work, module.Version{Path: path, Version: r.moduleVersion()})
 		if err != nil {
 			return nil, err
 		}
@@ -111,12 +111,12 @@ func requirements(work string, r release) (map[string]string, error) {
 }
 
 // fetchGoMod downloads and parses the go.mod file of a module version.
-func goMod(work string, m module.Version) (*modfile.File, error) {
+func fetchGoMod(work string, m module.Version) (*modfile.File, error) {
 	out, err := goCommand(work, nil, "list", "-m", "-json", m.String())
 	if err != nil {
 		return nil, err
 	}
-	var l listed
+	var l moduleInfo
 	if err := json.Unmarshal(out, &l); err != nil {
 		return nil, err
 	}
@@ -134,14 +134,14 @@ func parseModule(name string) (*modfile.File, error) {
 // copyWithLowerGoVersion copies a module that requires a newer Go version than the running one, and lowers the
 // requirement in the copy. If the module really needs the newer version, compilation fails later. dir is "" if no copy
 // is needed.
-func lowerCopy(work string, m module.Version) (dir string, err error) {
-	file, err := goMod(work, m)
-	if err != nil || !tooNew(file) {
+func copyWithLowerGoVersion(work string, m module.Version) (dir string, err error) {
+	file, err := fetchGoMod(work, m)
+	if err != nil || !needsNewerGo(file) {
 		return "", err
 	}
 	// The go command downloads and verifies the archive before it fails on the Go version, so the error can be ignored.
 	out, err := goCommand(work, nil, "mod", "download", "-json", m.String())
-	var l listed
+	var l moduleInfo
 	if json.Unmarshal(out, &l) != nil || l.Zip == "" {
 		return "", fmt.Errorf("%s cannot be fetched: %s %w", m, l.Error, err)
 	}
@@ -160,7 +160,7 @@ func lowerCopy(work string, m module.Version) (dir string, err error) {
 	return dir, writeModule(dir, lowered)
 }
 
-func tooNew(file *modfile.File) bool {
+func needsNewerGo(file *modfile.File) bool {
 	return file.Go != nil && version.Compare("go"+file.Go.Version, "go"+goVersion()) > 0
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // reviewAdvice tells the maintainer what to do about changes in each category of facts.
-var decisions = []struct{ sort, advice string }{
+var reviewAdvice = []struct{ sort, advice string }{
 	{"kind", "Kinds and API versions. Is each served by default (sim/api/served.go)? Is it deprecated " +
 		"(sim/api/warnings)? Declare a kind that go.mod has no type for with untyped (sim/api/registry_rare.go)."},
 	{"field", "Fields of stable API versions. ksim names a new one as not modelled. Once go.mod has its type, it needs " +
@@ -29,7 +29,7 @@ var decisions = []struct{ sort, advice string }{
 }
 
 // manualChecks lists what must be updated by hand because no published library exposes it.
-var unpublished = []string{
+var manualChecks = []string{
 	releaseFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
 	"sim/api/fields/table.txt: fields with on=never whose gate is now on",
@@ -37,7 +37,7 @@ var unpublished = []string{
 	releaseFile + ": ConfirmedMinor, after you have checked all of this and the upstream files below",
 }
 
-func section(out io.Writer, title string, lines []string) {
+func printSection(out io.Writer, title string, lines []string) {
 	if len(lines) == 0 {
 		lines = []string{"none"}
 	}
@@ -46,16 +46,16 @@ func section(out io.Writer, title string, lines []string) {
 
 // report prints the changes that a maintainer must review to support release r.
 func (p *project) report(out io.Writer, r release, c checkouts) error {
-	for _, d := range decisions {
-		section(out, d.advice, p.known.changes(d.sort, r.minor))
+	for _, d := range reviewAdvice {
+		printSection(out, d.advice, p.known.changes(d.sort, r.minor))
 	}
-	section(out, "The libraries do not tell these. Read the changelog and the source of kubernetes/kubernetes.",
-		unpublished)
-	ranges, cited, err := scan(os.DirFS(p.root), r.minor-1)
+	printSection(out, "The libraries do not tell these. Read the changelog and the source of kubernetes/kubernetes.",
+		manualChecks)
+	ranges, cited, err := scanSources(os.DirFS(p.root), r.minor-1)
 	if err != nil {
 		return err
 	}
-	section(out, fmt.Sprintf(
+	printSection(out, fmt.Sprintf(
 		"Texts in which a range of releases ends with v1.%d. Extend those that you have checked.", r.minor-1), ranges)
 	title := "Upstream files that ksim follows and that differ between the checkouts"
 	if c.old == "" {
@@ -67,21 +67,21 @@ func (p *project) report(out io.Writer, r release, c checkouts) error {
 			lines = append(lines, name+verdict+": "+strings.Join(cited[name], " "))
 		}
 	}
-	section(out, title, lines)
+	printSection(out, title, lines)
 	return nil
 }
 
 var (
-	// sourceCommentPattern matches comments that cite upstream sources: a component's "Models" paragraph, and the source
-	// note of a release-specific fact.
-	models = regexp.MustCompile(`(?m)^// Models .*(\n//.*)*|// K(@|:).*`)
+	// sourceCommentPattern matches comments that cite upstream sources: a component's "Models" paragraph, and any
+	// line that names a release.
+	sourceCommentPattern = regexp.MustCompile(`(?m)^// Models .*(\n//.*)*|// .*\bv1\.\d+.*`)
 	// upstreamPath matches the path of a file or directory in kubernetes/kubernetes or one of its libraries.
 	upstreamPath = regexp.MustCompile(`(?:^|[\s(:])((?:pkg|cmd|plugin|staging|tools|util)/[\w/.-]*\w)`)
 )
 
 // scanSources searches ksim's files. It returns the lines where a range of releases ends at the given minor release,
 // and the upstream paths that comments cite, each with the citing files.
-func scan(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, err error) {
+func scanSources(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, err error) {
 	cited = map[string][]string{}
 	end := regexp.MustCompile(fmt.Sprintf(`(to|\.\.\.|…|and) v?1\.%d\b`, minor))
 	err = fs.WalkDir(ksim, ".", func(name string, e fs.DirEntry, err error) error {
@@ -95,7 +95,7 @@ func scan(ksim fs.FS, minor int) (ranges []string, cited map[string][]string, er
 		for _, at := range end.FindAllIndex(text, -1) {
 			ranges = append(ranges, fmt.Sprintf("%s:%d", name, 1+bytes.Count(text[:at[0]], []byte("\n"))))
 		}
-		for _, comment := range models.FindAllString(string(text), -1) {
+		for _, comment := range sourceCommentPattern.FindAllString(string(text), -1) {
 			for _, found := range upstreamPath.FindAllStringSubmatch(comment, -1) {
 				if found[1] != "tools/upstream" && !slices.Contains(cited[found[1]], name) {
 					cited[found[1]] = append(cited[found[1]], name)
@@ -125,7 +125,7 @@ func (c checkouts) compare(name string) (verdict string, listed bool) {
 	if c.old == "" {
 		return "", true
 	}
-	before, now := contents(os.DirFS(c.old), name), contents(os.DirFS(c.new), name)
+	before, now := readUpstreamFiles(os.DirFS(c.old), name), readUpstreamFiles(os.DirFS(c.new), name)
 	switch {
 	case len(before) == 0 && len(now) == 0:
 		return " (in neither checkout)", true
@@ -137,7 +137,7 @@ func (c checkouts) compare(name string) (verdict string, listed bool) {
 
 // readUpstreamFiles returns the contents of all non-test files under a path. The path may be relative to the checkout's
 // root or to one of its staging libraries.
-func contents(checkout fs.FS, name string) map[string]string {
+func readUpstreamFiles(checkout fs.FS, name string) map[string]string {
 	files := map[string]string{}
 	places, _ := fs.Glob(checkout, "staging/src/k8s.io/*/"+name) // cannot fail: the glob pattern is valid
 	for _, place := range append(places, name) {

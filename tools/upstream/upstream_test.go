@@ -14,7 +14,7 @@ import (
 )
 
 // tempDirWithFiles creates a temporary directory with the given files, passed as alternating names and contents.
-func folder(t *testing.T, files ...string) string {
+func tempDirWithFiles(t *testing.T, files ...string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for i := 0; i < len(files); i += 2 {
@@ -33,7 +33,7 @@ func must(t *testing.T, err error) {
 }
 
 // assertContains checks that text contains each part. A part prefixed with "!" must not occur.
-func has(t *testing.T, text string, parts ...string) {
+func assertContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if part, lacks := strings.CutPrefix(part, "!"); strings.Contains(text, part) == lacks {
@@ -65,31 +65,31 @@ type Port struct {
 }
 `
 
-func smallProject(t *testing.T) (root string, types modules) {
+func smallProject(t *testing.T) (root string, types apiModuleDirs) {
 	t.Helper()
-	before := &history{}
+	before := &releaseHistory{}
 	before.add(37, map[string]string{"kind a/v1beta1 Old": "", "field core/v1.Port port": "", "gate Fast": "beta, off",
 		"command kubectl get": "", "flag kubectl get --old": "bool, default false"})
-	return folder(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", knownFile, before.String(),
+	return tempDirWithFiles(t, "go.mod", "require k8s.io/api v0.37.2", releaseFile, "DefaultMinor = 37", knownFile, before.String(),
 			laterFieldsFile, "", usageFolder+"help.json", "old", definitionsFile, "", markersFile, "", kubeletFile, "",
 			"docs/a.md", "First.\nFrom v1.11 to v1.37.\n",
 			"sim/a.go", "// Models a (pkg/a/a.go and\n// pkg/same, pkg/gone.go, v1.36).\n\n// Not pkg/other.go.\n",
 			"sim/b.go", "// Models b (client-go tools/b.go, v0.36).\n"),
-		modules{folder(t, "core/v1/types.go", strings.ReplaceAll(someTypes, "'", "`")),
-			folder(t, "pkg/apis/meta/v1/types.go", "package v1\n// +structType=atomic\ntype Selector struct{}")}
+		apiModuleDirs{tempDirWithFiles(t, "core/v1/types.go", strings.ReplaceAll(someTypes, "'", "`")),
+			tempDirWithFiles(t, "pkg/apis/meta/v1/types.go", "package v1\n// +structType=atomic\ntype Selector struct{}")}
 }
 
-var next = &reading{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
+var nextReleaseOutput = &readerOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
 	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
-func updated(t *testing.T, root string, types modules, r release, c checkouts) (
+func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c checkouts) (
 	report string, file func(string) string) {
 	t.Helper()
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, r, next, types, c))
+	must(t, p.update(&out, r, nextReleaseOutput, types, c))
 	return out.String(), func(name string) string {
 		text, err := os.ReadFile(p.path(name))
 		must(t, err)
@@ -97,31 +97,31 @@ func updated(t *testing.T, root string, types modules, r release, c checkouts) (
 	}
 }
 
-func TestANewReleaseIsWrittenDownAndItsChangesAreListed(t *testing.T) {
+func TestNewReleaseIsRecordedAndChangesAreListed(t *testing.T) {
 	root, types := smallProject(t)
 	changes := []string{"new: a/v1 New\n", "removed: a/v1beta1 Old", "new: core/v1.Port color", "!Port port",
 		"changed: Fast (beta, on; before: beta, off)", "new: kubectl put (p)", "new: kubectl get --new (string)",
 		"removed: kubectl get --old", "docs/a.md:2", "pkg/same: sim/a.go", "tools/b.go: sim/b.go", "!pkg/other.go"}
-	report, file := updated(t, root, types, release{38, 0}, checkouts{})
-	has(t, report, append(changes, "have changed\n  "+laterFieldsFile)...)
-	has(t, file(laterFieldsFile), "38\tcore/v1.Port color\n", "!Port port", "!kubectl")
-	has(t, file(usageFolder+"later.txt"), "38\tkubectl get --new\n", "!--old")
-	has(t, file(kubeletFile), "k8s.io/kubelet v0.38.0; DO NOT EDIT.", "type A int")
-	has(t, file(usageFolder+"help.json"), "old")
+	report, file := runUpdate(t, root, types, release{38, 0}, checkouts{})
+	assertContains(t, report, append(changes, "have changed\n  "+laterFieldsFile)...)
+	assertContains(t, file(laterFieldsFile), "38\tcore/v1.Port color\n", "!Port port", "!kubectl")
+	assertContains(t, file(usageFolder+"later.txt"), "38\tkubectl get --new\n", "!--old")
+	assertContains(t, file(kubeletFile), "k8s.io/kubelet v0.38.0; DO NOT EDIT.", "type A int")
+	assertContains(t, file(usageFolder+"help.json"), "old")
 
-	report, _ = updated(t, root, types, release{38, 0}, checkouts{})
-	has(t, report, append(changes, "have changed\n  none")...)
+	report, _ = runUpdate(t, root, types, release{38, 0}, checkouts{})
+	assertContains(t, report, append(changes, "have changed\n  none")...)
 
 	known := file(knownFile)
-	report, _ = updated(t, root, types, release{37, 0}, checkouts{}) // only the default release provides the help texts
-	has(t, report, "help.json", "!new: ")
+	report, _ = runUpdate(t, root, types, release{37, 0}, checkouts{}) // only the default release provides the help texts
+	assertContains(t, report, "help.json", "!new: ")
 	if file(knownFile) != known {
 		t.Error("an older release has changed the history")
 	}
 
-	report, _ = updated(t, root, types, release{39, 0}, checkouts{})
-	has(t, report, "!new: ", "!removed: ")
-	has(t, file(laterFieldsFile), "38\tcore/v1.Port color\n")
+	report, _ = runUpdate(t, root, types, release{39, 0}, checkouts{})
+	assertContains(t, report, "!new: ", "!removed: ")
+	assertContains(t, file(laterFieldsFile), "38\tcore/v1.Port color\n")
 }
 
 func TestKubectlIsCarriedOverIfItCannotBeCompiled(t *testing.T) {
@@ -129,62 +129,62 @@ func TestKubectlIsCarriedOverIfItCannotBeCompiled(t *testing.T) {
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, release{38, 0}, &reading{Facts: next.Facts, Kubelet: next.Kubelet}, types, checkouts{}))
-	has(t, out.String(), "Not read\n  kubectl", "removed: a/v1beta1 Old", "!removed: kubectl")
+	must(t, p.update(&out, release{38, 0}, &readerOutput{Facts: nextReleaseOutput.Facts, Kubelet: nextReleaseOutput.Kubelet}, types, checkouts{}))
+	assertContains(t, out.String(), "Not read\n  kubectl", "removed: a/v1beta1 Old", "!removed: kubectl")
 }
 
-func TestCheckoutsLeaveTheFilesThatDiffer(t *testing.T) {
+func TestCheckoutsLimitReportToChangedFiles(t *testing.T) {
 	root, types := smallProject(t)
 	const library = "staging/src/k8s.io/client-go/tools/b.go"
-	report, _ := updated(t, root, types, release{38, 0}, checkouts{
-		folder(t, "pkg/a/a.go", "1", "pkg/same/x.go", "1", "pkg/same/x_test.go", "1", "pkg/gone.go", "1", library, "1"),
-		folder(t, "pkg/a/a.go", "2", "pkg/same/x.go", "1", "pkg/same/x_test.go", "2", library, "2")})
-	has(t, report, "pkg/a/a.go (changed): sim/a.go", "pkg/gone.go (removed)", "tools/b.go (changed)", "!pkg/same")
+	report, _ := runUpdate(t, root, types, release{38, 0}, checkouts{
+		tempDirWithFiles(t, "pkg/a/a.go", "1", "pkg/same/x.go", "1", "pkg/same/x_test.go", "1", "pkg/gone.go", "1", library, "1"),
+		tempDirWithFiles(t, "pkg/a/a.go", "2", "pkg/same/x.go", "1", "pkg/same/x_test.go", "2", library, "2")})
+	assertContains(t, report, "pkg/a/a.go (changed): sim/a.go", "pkg/gone.go (removed)", "tools/b.go (changed)", "!pkg/same")
 }
 
-func TestWrongRequestsAreRefusedBeforeAnythingIsFetched(t *testing.T) {
+func TestInvalidArgumentsFailBeforeDownloading(t *testing.T) {
 	root, _ := smallProject(t)
-	has(t, run(nil, root, "v1.38", checkouts{}).Error(), "want one with its patch")
-	has(t, run(nil, root, "v1.39.0", checkouts{}).Error(), "read v1.38 first")
-	has(t, run(nil, root, "v1.38.0", checkouts{root, root}).Error(), "is no checkout")
+	assertContains(t, run(nil, root, "v1.38", checkouts{}).Error(), "want one with its patch")
+	assertContains(t, run(nil, root, "v1.39.0", checkouts{}).Error(), "read v1.38 first")
+	assertContains(t, run(nil, root, "v1.38.0", checkouts{root, root}).Error(), "is no checkout")
 }
 
 func TestDefinitionsFollowTheCommentsOfTheTypes(t *testing.T) {
 	const other = "package v1\nimport core \"k8s.io/api/core/v1\"\ntype Rule struct{ P core.Protocol `json:\"p\"` }"
-	text, err := definitions(fstest.MapFS{"core/v1/types.go": {Data: []byte(strings.ReplaceAll(someTypes, "'", "`"))},
+	text, err := generateDefinitions(fstest.MapFS{"core/v1/types.go": {Data: []byte(strings.ReplaceAll(someTypes, "'", "`"))},
 		"net/v1/types.go": {Data: []byte(other)}})
 	must(t, err)
 	var got map[string]definition
 	must(t, json.Unmarshal([]byte(text), &got))
-	protocols := allowed{[]string{"TCP", "UDP"}, "Possible enum values:\n - `\"TCP\"`\n - `\"UDP\"` is the UDP protocol."}
+	protocols := enumValues{[]string{"TCP", "UDP"}, "Possible enum values:\n - `\"TCP\"`\n - `\"UDP\"` is the UDP protocol."}
 	want := map[string]definition{"k8sio_api_core_v1_Inner": {Required: []string{"name"}},
-		"k8sio_api_core_v1_Port": {[]string{"name", "port"}, map[string]allowed{"protocol": protocols}},
-		"k8sio_api_net_v1_Rule":  {[]string{"p"}, map[string]allowed{"p": protocols}}}
+		"k8sio_api_core_v1_Port": {[]string{"name", "port"}, map[string]enumValues{"protocol": protocols}},
+		"k8sio_api_net_v1_Rule":  {[]string{"p"}, map[string]enumValues{"p": protocols}}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
-func TestOnlyModulesOfANewerGoAreCopied(t *testing.T) {
+func TestOnlyModulesNeedingNewerGoAreCopied(t *testing.T) {
 	for text, want := range map[string]bool{"": false, "go 1.21": false, "go " + goVersion(): false, "go 1.99.0": true} {
 		file, err := modfile.ParseLax("go.mod", []byte(text), nil)
 		must(t, err)
-		if tooNew(file) != want {
+		if needsNewerGo(file) != want {
 			t.Errorf("%q: want %t", text, want)
 		}
 	}
 }
 
 // The generated files that need no compilation must match go.mod and the default release.
-func TestTheListsOfLaterThingsAreUpToDate(t *testing.T) {
+func TestGeneratedListsAreUpToDate(t *testing.T) {
 	p, err := openProject("../..")
 	must(t, err)
-	types, err := p.typesFolders()
+	types, err := p.moduleDirs()
 	must(t, err)
-	marked, err := markers(os.DirFS(types.api), os.DirFS(types.machinery))
+	marked, err := generateMarkers(os.DirFS(types.api), os.DirFS(types.machinery))
 	must(t, err)
-	for name, want := range map[string]string{laterFieldsFile: p.known.later(p.linked, "field"), markersFile: marked,
-		usageFolder + "later.txt": p.known.later(p.usual, "flag")} {
+	for name, want := range map[string]string{laterFieldsFile: p.known.formatLaterFacts(p.linkedMinor, "field"), markersFile: marked,
+		usageFolder + "later.txt": p.known.formatLaterFacts(p.defaultMinor, "flag")} {
 		if text, _ := os.ReadFile(p.path(name)); string(text) != want {
 			t.Errorf("%s is out of date: run this command for the default release", name)
 		}

@@ -30,11 +30,11 @@ type Limits struct {
 
 // limitsEnvVar is the environment variable that passes the limits to the child. Setting it to "off" disables child
 // processes.
-const variable = "KSIM_FENCE"
+const limitsEnvVar = "KSIM_FENCE"
 
 // stderrFD is the file descriptor on which a child inherits the parent's standard error. The child's descriptor 2 is
 // captured instead, because the Go runtime's crash output is not meant for users.
-const spoken = 3
+const stderrFD = 3
 
 // Exit statuses of a child that detects by itself that it has exceeded a limit. The values are arbitrary; ksim does not
 // use them for anything else.
@@ -46,28 +46,28 @@ const (
 // Child is a copy of this program that runs under resource limits.
 type Child struct {
 	*exec.Cmd
-	limits   Limits
-	complain beginning // the start of the Go runtime's output if the child crashes
+	limits      Limits
+	crashOutput prefixBuffer // the start of the Go runtime's output if the child crashes
 }
 
 // IsChildOrDisabled reports whether this process already runs under limits, or the user has disabled child processes.
-func Inside() bool { return os.Getenv(variable) != "" }
+func IsChildOrDisabled() bool { return os.Getenv(limitsEnvVar) != "" }
 
 // InitChild restores the child's standard error and applies its resource limits. A child must call it before doing
 // anything else.
-func Enter() {
+func InitChild() {
 	var limits Limits
-	text, shares := strings.CutSuffix(os.Getenv(variable), "+")
+	text, shares := strings.CutSuffix(os.Getenv(limitsEnvVar), "+")
 	if shares {
-		os.Stderr = os.NewFile(spoken, os.Stderr.Name())
+		os.Stderr = os.NewFile(stderrFD, os.Stderr.Name())
 	}
 	if _, err := fmt.Sscan(text, &limits.Memory, (*int64)(&limits.Time)); err == nil {
-		confine(limits)
+		applyLimits(limits)
 	}
 }
 
 // InheritStdio connects a child to the standard streams of this process.
-func Share(c *exec.Cmd) {
+func InheritStdio(c *exec.Cmd) {
 	c.Stdin, c.Stdout = os.Stdin, os.Stdout
 	if runtime.GOOS == "windows" { // Windows cannot pass extra file descriptors to a child
 		c.Stderr = os.Stderr
@@ -86,34 +86,34 @@ func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error
 	}
 	c := &Child{Cmd: exec.Command(program), limits: limits}
 	c.Args = append([]string{"ksim"}, args...)
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", variable, limits.Memory, limits.Time))
-	c.Stderr = &c.complain
+	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d %d", limitsEnvVar, limits.Memory, limits.Time))
+	c.Stderr = &c.crashOutput
 	if prepare != nil {
 		prepare(c.Cmd)
 	}
-	bind(c.Cmd)
+	killOnParentExit(c.Cmd)
 	return c, c.Cmd.Start()
 }
 
 // outOfMemoryPattern matches the Go runtime's crash messages for a failed memory allocation.
-var refused = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
+var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
 
 // Wait waits for the child to exit. It returns a *LimitError if the child exceeded a limit, and another error if it
 // crashed. If the result is nil, the caller must check Status.
 func (c *Child) Wait() error {
 	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
-	said, status := string(c.complain), c.Status()
+	output, status := string(c.crashOutput), c.Status()
 	killed := status == 128+int(syscall.SIGKILL)
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime() // slightly less than the CPU time that the kernel checks against the limit
 	switch {
-	case status == exitMemory, refused.MatchString(said):
-		return &OverError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
+	case status == exitMemory, outOfMemoryPattern.MatchString(output):
+		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
 	case status == exitTime, killed && c.limits.Time > 0 && used > c.limits.Time-time.Second:
-		return &OverError{"more than " + c.limits.Time.String() + " of processor time"}
-	case strings.Contains(said, "stack overflow"):
-		return &OverError{"a deeper stack than there is"}
-	case said != "":
-		return errors.New(said)
+		return &LimitError{"more than " + c.limits.Time.String() + " of processor time"}
+	case strings.Contains(output, "stack overflow"):
+		return &LimitError{"a deeper stack than there is"}
+	case output != "":
+		return errors.New(output)
 	case killed: // usually by the system's OOM killer
 		return errors.New("killed from outside")
 	}
@@ -130,15 +130,15 @@ func (c *Child) Status() int {
 }
 
 // LimitError reports the limit that a child exceeded, for example "more than 1024 MiB of memory".
-type OverError struct{ What string }
+type LimitError struct{ Exceeded string }
 
-func (e *OverError) Error() string { return "it needs " + e.What }
+func (e *LimitError) Error() string { return "it needs " + e.Exceeded }
 
 // prefixBuffer is a writer that keeps only the first 16 KiB of its input, which is where a crash report names its
 // cause.
-type beginning []byte
+type prefixBuffer []byte
 
-func (t *beginning) Write(b []byte) (int, error) {
+func (t *prefixBuffer) Write(b []byte) (int, error) {
 	const most = 16 << 10
 	*t = append(*t, b[:min(len(b), most-min(len(*t), most))]...)
 	return len(b), nil

@@ -10,7 +10,7 @@ import (
 
 // applyLimits asks the kernel to enforce the limits on this process. Memory that Go has reserved but not yet used
 // counts toward the limit.
-func confine(limits Limits) {
+func applyLimits(limits Limits) {
 	set := func(resource int, most int64) {
 		// There is no fallback if the kernel rejects the limit, so the error is ignored.
 		_ = unix.Setrlimit(resource, &unix.Rlimit{Cur: uint64(most), Max: uint64(most)})
@@ -22,10 +22,10 @@ func confine(limits Limits) {
 }
 
 // killOnParentExit makes the kernel kill the child when this process exits for any reason.
-func bind(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+func killOnParentExit(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
 // TotalMemory returns the host's physical memory in bytes, or 0 if it is unknown.
-func Installed() int64 {
+func TotalMemory() int64 {
 	var info unix.Sysinfo_t
 	if unix.Sysinfo(&info) != nil {
 		return 0

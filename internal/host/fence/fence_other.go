@@ -11,7 +11,7 @@ import (
 
 // applyLimits makes this process monitor itself and exit if it uses too much memory, runs for too long, or loses its
 // parent.
-func confine(limits Limits) {
+func applyLimits(limits Limits) {
 	if limits.Time > 0 {
 		time.AfterFunc(limits.Time, func() { os.Exit(exitTime) })
 	}
@@ -27,7 +27,7 @@ func confine(limits Limits) {
 	}()
 }
 
-func bind(*exec.Cmd) {}
+func killOnParentExit(*exec.Cmd) {}
 
 // TotalMemory returns 0, because the host's memory size is unknown on this platform.
-func Installed() int64 { return 0 }
+func TotalMemory() int64 { return 0 }

@@ -15,10 +15,10 @@ import (
 
 // TestMain runs the tests or, in a child process, performs the behavior named by the first argument.
 func TestMain(m *testing.M) {
-	if !Inside() {
+	if !IsChildOrDisabled() {
 		os.Exit(m.Run())
 	}
-	Enter()
+	InitChild()
 	switch os.Args[1] {
 	case "works":
 		os.Exit(7)
@@ -34,21 +34,21 @@ func TestMain(m *testing.M) {
 			_ = n
 		}
 	case "nests":
-		os.Exit(nest(0))
+		os.Exit(overflowStack(0))
 	case "panics":
 		panic("ksim has a mistake")
 	}
 }
 
 // overflowStack recurses until the stack overflows.
-func nest(n int) int {
+func overflowStack(n int) int {
 	if n == 1<<40 {
 		return 0
 	}
-	return nest(n+1) + 1
+	return overflowStack(n+1) + 1
 }
 
-func TestAChildThatUsesTooMuchIsEnded(t *testing.T) {
+func TestChildExceedingLimitsIsTerminated(t *testing.T) {
 	thorough.Skip(t)
 	for what, want := range map[string]string{"works": "", "grows": "200 MiB of memory", "leaps": "200 MiB of memory",
 		"spins": "1s of processor time", "nests": "it needs"} {
@@ -59,7 +59,7 @@ func TestAChildThatUsesTooMuchIsEnded(t *testing.T) {
 		child, err := Start([]string{what}, limits, nil)
 		require.NoError(t, err)
 		err = child.Wait()
-		var over *OverError
+		var over *LimitError
 		if want == "" {
 			require.NoError(t, err, what)
 			assert.Equal(t, 7, child.ProcessState.ExitCode())

@@ -61,7 +61,7 @@ func Replace(path string, text []byte) error {
 
 // WriteNew writes a new file, and returns fs.ErrExist if the file already exists. If writing fails, the partial file is
 // removed.
-func New(path string, text []byte) error { return create(path, text, 0o644) }
+func WriteNew(path string, text []byte) error { return create(path, text, 0o644) }
 
 func create(path string, text []byte, mode fs.FileMode) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
@@ -113,41 +113,41 @@ func Edit(program, name, text string) (string, error) {
 
 const (
 	// MaxFileSize is the size limit for one file after decompression, in bytes.
-	Most = source.MaxBeside
+	MaxFileSize = source.MaxReferencedFileBytes
 	// MaxTotalSize is the limit on the combined size of the files read from a directory or archive, in bytes. A
 	// heuristic: support bundles of large clusters contain less YAML and JSON than this.
-	MostInAll = 1 << 30
+	MaxTotalSize = 1 << 30
 	// MaxSnapshotSize is the size limit for an etcd snapshot. It equals the largest quota that etcd's documentation
 	// suggests. Most of such a file is history and free pages, which are not kept in memory.
-	MostOfSnapshot = 8 << 30
+	MaxSnapshotSize = 8 << 30
 	// MaxCompressionRatio is the highest accepted ratio of decompressed to compressed size. A heuristic: cluster dumps
 	// stay below 100 because names and UIDs differ, whereas gzip compresses repeated bytes by a factor of about 1000.
-	Ratio = 250
+	MaxCompressionRatio = 250
 	// ratioCheckThreshold is how many bytes may be decompressed before the compression ratio is checked. A heuristic:
 	// this much data is cheap to process.
-	unsuspected = 4 << 20
+	ratioCheckThreshold = 4 << 20
 )
 
 // Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
 // include the path.
-func Read(file string, most int64) ([]byte, error) {
+func Read(file string, maxBytes int64) ([]byte, error) {
 	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") { // other irregular files are rejected because they might never reach EOF
 		from, err := os.Open(file)
 		if err != nil {
 			return nil, err
 		}
 		defer from.Close()
-		return Text(from, most)
+		return ReadText(from, maxBytes)
 	}
 	file, err := filepath.Abs(file)
 	if err != nil {
 		return nil, err
 	}
-	return In(os.DirFS(filepath.Dir(file)), filepath.Base(file), most)
+	return ReadFS(os.DirFS(filepath.Dir(file)), filepath.Base(file), maxBytes)
 }
 
 // ReadFS is like Read, but reads the named file or directory from an fs.FS.
-func In(folder fs.FS, name string, most int64) ([]byte, error) {
+func ReadFS(folder fs.FS, name string, maxBytes int64) ([]byte, error) {
 	info, err := fs.Stat(folder, name)
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func In(folder fs.FS, name string, most int64) ([]byte, error) {
 		if folder, err = fs.Sub(folder, name); err != nil {
 			return nil, err
 		}
-		return objects(folder)
+		return readDirectory(folder)
 	case !info.Mode().IsRegular():
 		return nil, errors.New("not an ordinary file")
 	}
@@ -166,49 +166,49 @@ func In(folder fs.FS, name string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	defer from.Close()
-	if file, ok := from.(io.ReaderAt); ok && dbfile.Is(file) {
-		return fromSnapshot(file, info.Size(), most)
+	if file, ok := from.(io.ReaderAt); ok && dbfile.IsDatabase(file) {
+		return fromSnapshot(file, info.Size(), maxBytes)
 	}
-	if info.Size() > most {
-		return nil, tooLong(info.Size(), most)
+	if info.Size() > maxBytes {
+		return nil, tooLargeError(info.Size(), maxBytes)
 	}
-	return Text(from, most)
+	return ReadText(from, maxBytes)
 }
 
-func tooLong(size, most int64) error {
-	return fmt.Errorf("the file has %d bytes; at most %d are read", size, most)
+func tooLargeError(size, maxBytes int64) error {
+	return fmt.Errorf("the file has %d bytes; at most %d are read", size, maxBytes)
 }
 
 // unsupportedArchives maps the magic bytes of unsupported archive formats to their names.
-var archives = map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2", "\x28\xb5\x2f\xfd": "zstd"}
+var unsupportedArchives = map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz", "BZh": "bzip2", "\x28\xb5\x2f\xfd": "zstd"}
 
 // ReadText reads at most maxBytes of text, decompressing gzip if necessary. For a tar archive it returns the files that
 // contain Kubernetes objects, and for an etcd snapshot it returns the stored objects.
-func Text(from io.Reader, most int64) ([]byte, error) {
+func ReadText(from io.Reader, maxBytes int64) ([]byte, error) {
 	text := bufio.NewReader(from)
 	if begin, _ := text.Peek(2); string(begin) == "\x1f\x8b" { // the gzip magic number
-		packed := &counter{Reader: text}
+		packed := &countingReader{Reader: text}
 		inside, err := gzip.NewReader(packed)
 		if err != nil {
 			return nil, err
 		}
-		text = bufio.NewReader(&counter{Reader: inside, packed: packed})
+		text = bufio.NewReader(&countingReader{Reader: inside, compressed: packed})
 	}
 	begin, _ := text.Peek(262) // Peek returns fewer bytes if the input is shorter
 	if bytes.HasSuffix(begin, []byte("ustar")) {
-		return archive(text)
+		return readTar(text)
 	}
-	for magic, name := range archives { // any order: at most one magic number can match
+	for magic, name := range unsupportedArchives { // any order: at most one magic number can match
 		if bytes.HasPrefix(begin, []byte(magic)) {
 			return nil, fmt.Errorf("packed with %s; unpack it first", name)
 		}
 	}
-	data, err := upTo(text, most)
+	data, err := readLimited(text, maxBytes)
 	if err != nil {
 		return nil, err
 	}
-	if file := bytes.NewReader(data); dbfile.Is(file) {
-		return fromSnapshot(file, file.Size(), most)
+	if file := bytes.NewReader(data); dbfile.IsDatabase(file) {
+		return fromSnapshot(file, file.Size(), maxBytes)
 	}
 	// PowerShell writes redirected command output in UTF-16.
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
@@ -218,56 +218,56 @@ func Text(from io.Reader, most int64) ([]byte, error) {
 }
 
 // readLimited reads all input, and returns an error if it is longer than maxBytes.
-func upTo(text io.Reader, most int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(text, most+1))
-	if err == nil && int64(len(data)) > most {
-		return nil, fmt.Errorf("it has more than %d bytes, which is the limit", most)
+func readLimited(text io.Reader, maxBytes int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(text, maxBytes+1))
+	if err == nil && int64(len(data)) > maxBytes {
+		return nil, fmt.Errorf("it has more than %d bytes, which is the limit", maxBytes)
 	}
 	return data, err
 }
 
 // countingReader counts the bytes read, and fails once the decompressed size exceeds MaxCompressionRatio times the
 // compressed size.
-type counter struct {
+type countingReader struct {
 	io.Reader
-	read   int64
-	packed *counter // counts the compressed input; nil if this reader does not decompress
+	bytesRead  int64
+	compressed *countingReader // counts the compressed input; nil if this reader does not decompress
 }
 
-func (c *counter) Read(b []byte) (int, error) {
+func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
-	c.read += int64(n)
-	if c.packed != nil && c.read > unsuspected && c.read > Ratio*c.packed.read {
-		return 0, fmt.Errorf("it unpacks to more than %d times its size, as no text does", Ratio)
+	c.bytesRead += int64(n)
+	if c.compressed != nil && c.bytesRead > ratioCheckThreshold && c.bytesRead > MaxCompressionRatio*c.compressed.bytesRead {
+		return 0, fmt.Errorf("it unpacks to more than %d times its size, as no text does", MaxCompressionRatio)
 	}
 	return n, err
 }
 
 // objectCollector collects the Kubernetes objects from several files.
-type gathering struct {
+type objectCollector struct {
 	dump.Folder
-	read int64
+	bytesRead int64
 }
 
-func (g *gathering) add(name string, from io.Reader) error {
-	data, err := upTo(from, Most)
+func (g *objectCollector) add(name string, from io.Reader) error {
+	data, err := readLimited(from, MaxFileSize)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	g.read += int64(len(data))
+	g.bytesRead += int64(len(data))
 	g.Add(name, data)
 	switch size := len(g.Text()); {
-	case size > Most:
-		return fmt.Errorf("its objects have more than %d bytes, which is the limit", Most)
-	case g.read > MostInAll:
-		return fmt.Errorf("its files have more than %d bytes, which is the limit", MostInAll)
+	case size > MaxFileSize:
+		return fmt.Errorf("its objects have more than %d bytes, which is the limit", MaxFileSize)
+	case g.bytesRead > MaxTotalSize:
+		return fmt.Errorf("its files have more than %d bytes, which is the limit", MaxTotalSize)
 	}
 	return nil
 }
 
 // readTar reads the Kubernetes objects in the files of a tar archive.
-func archive(text io.Reader) ([]byte, error) {
-	var all gathering
+func readTar(text io.Reader) ([]byte, error) {
+	var all objectCollector
 	files := tar.NewReader(text)
 	for {
 		file, err := files.Next()
@@ -277,7 +277,7 @@ func archive(text io.Reader) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if file.Typeflag != tar.TypeReg || !all.Wants(file.Name) {
+		if file.Typeflag != tar.TypeReg || !all.Accepts(file.Name) {
 			continue
 		}
 		if err := all.add(file.Name, files); err != nil {
@@ -287,14 +287,14 @@ func archive(text io.Reader) ([]byte, error) {
 }
 
 // readDirectory reads the Kubernetes objects in the files of a directory tree.
-func objects(from fs.FS) ([]byte, error) {
-	var all gathering
+func readDirectory(from fs.FS) ([]byte, error) {
+	var all objectCollector
 	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || !all.Wants(name) {
+		if err != nil || !entry.Type().IsRegular() || !all.Accepts(name) {
 			return err
 		}
-		if info, err := entry.Info(); err == nil && info.Size() > Most { // a sparse file can be huge while using almost no disk space
-			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLong(info.Size(), Most))
+		if info, err := entry.Info(); err == nil && info.Size() > MaxFileSize { // a sparse file can be huge while using almost no disk space
+			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), MaxFileSize))
 		}
 		file, err := from.Open(name)
 		if err != nil {

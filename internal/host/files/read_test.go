@@ -16,7 +16,7 @@ import (
 )
 
 // TestTextDecodesArchivesAndUTF16 covers support bundles, which are archives, and PowerShell output, which is UTF-16.
-func TestUnpacked(t *testing.T) {
+func TestTextDecodesArchivesAndUTF16(t *testing.T) {
 	const node = "kind: Node\nmetadata: {uid: a}\n"
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
@@ -35,11 +35,11 @@ func TestUnpacked(t *testing.T) {
 		"short":                            "short",
 		"":                                 "",
 	} {
-		data, err := Text(bytes.NewReader([]byte(text)), Most)
+		data, err := ReadText(bytes.NewReader([]byte(text)), MaxFileSize)
 		require.NoError(t, err)
 		assert.Equal(t, want, string(data))
 	}
-	_, err := Text(bytes.NewReader([]byte("PK\x03\x04...")), Most)
+	_, err := ReadText(bytes.NewReader([]byte("PK\x03\x04...")), MaxFileSize)
 	assert.EqualError(t, err, "packed with zip; unpack it first")
 }
 
@@ -58,7 +58,7 @@ func gzipped(t *testing.T, text string, times int) []byte {
 }
 
 // allocatedBytes calls run and returns the total number of bytes that it allocated.
-func costs(run func()) uint64 {
+func allocatedBytes(run func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	run()
@@ -68,7 +68,7 @@ func costs(run func()) uint64 {
 
 // TestOversizedFilesAreRejectedCheaply covers compressed and sparse files, which can be far larger than their size on
 // disk.
-func TestSmallFilesCostLittle(t *testing.T) {
+func TestOversizedFilesAreRejectedCheaply(t *testing.T) {
 	dir := t.TempDir()
 	holes := filepath.Join(dir, "holes")
 	require.NoError(t, os.Mkdir(holes, 0o755))
@@ -93,14 +93,14 @@ func TestSmallFilesCostLittle(t *testing.T) {
 		most  int64
 		wrong string
 	}{
-		{holes, Most, "cluster.yaml: the file has 10737418240 bytes; at most 268435456 are read"},
-		{filepath.Join(holes, "cluster.yaml"), Most, "the file has 10737418240 bytes; at most 268435456 are read"},
-		{bomb, Most, "it unpacks to more than 250 times its size, as no text does"},
+		{holes, MaxFileSize, "cluster.yaml: the file has 10737418240 bytes; at most 268435456 are read"},
+		{filepath.Join(holes, "cluster.yaml"), MaxFileSize, "the file has 10737418240 bytes; at most 268435456 are read"},
+		{bomb, MaxFileSize, "it unpacks to more than 250 times its size, as no text does"},
 		{bomb, 1 << 20, "it has more than 1048576 bytes, which is the limit"},
-		{archived, Most, "a.yaml: it unpacks to more than 250 times its size, as no text does"},
+		{archived, MaxFileSize, "a.yaml: it unpacks to more than 250 times its size, as no text does"},
 	} {
 		var err error
-		assert.Less(t, costs(func() { _, err = Read(c.file, c.most) }), uint64(50<<20), c.file)
+		assert.Less(t, allocatedBytes(func() { _, err = Read(c.file, c.most) }), uint64(50<<20), c.file)
 		assert.EqualError(t, err, c.wrong)
 	}
 }

@@ -9,9 +9,9 @@ import (
 )
 
 // fromSnapshot reads the Kubernetes objects in an etcd snapshot.
-func fromSnapshot(file io.ReaderAt, size, most int64) ([]byte, error) {
-	if size > MostOfSnapshot {
-		return nil, tooLong(size, MostOfSnapshot)
+func fromSnapshot(file io.ReaderAt, size, maxBytes int64) ([]byte, error) {
+	if size > MaxSnapshotSize {
+		return nil, tooLargeError(size, MaxSnapshotSize)
 	}
-	return snapshot.Read(file, size, most)
+	return snapshot.Read(file, size, maxBytes)
 }

@@ -37,7 +37,7 @@ func snapshotOf(pairs ...string) []byte {
 	}), nil)
 }
 
-func protobuf(t *testing.T, apiVersion, kind string, obj interface{ Marshal() ([]byte, error) }) string {
+func encodeProtobuf(t *testing.T, apiVersion, kind string, obj interface{ Marshal() ([]byte, error) }) string {
 	raw, err := obj.Marshal()
 	require.NoError(t, err)
 	value, err := (&runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: apiVersion, Kind: kind}, Raw: raw}).Marshal()
@@ -45,30 +45,30 @@ func protobuf(t *testing.T, apiVersion, kind string, obj interface{ Marshal() ([
 	return "k8s\x00" + string(value)
 }
 
-func TestObjectsOfASnapshot(t *testing.T) {
+func TestObjectsAreExtractedFromSnapshot(t *testing.T) {
 	meta := metav1.ObjectMeta{Name: "a", Namespace: "n"}
 	configMap := func(colour string) string {
-		return protobuf(t, "v1", "ConfigMap", &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"c": colour}})
+		return encodeProtobuf(t, "v1", "ConfigMap", &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"c": colour}})
 	}
-	data, err := Text(bytes.NewReader(snapshotOf(
+	data, err := ReadText(bytes.NewReader(snapshotOf(
 		"/registry/configmaps/n/a", configMap("red"),
 		"/registry/configmaps/n/a", configMap("blue"),
 		"/registry/configmaps/n/cut", configMap("blue")[:30],
-		"/registry/secrets/n/a", protobuf(t, "v1", "Secret",
+		"/registry/secrets/n/a", encodeProtobuf(t, "v1", "Secret",
 			&corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"password": []byte("secret")}}),
 		"/registry/secrets/n/\x1b[2J", "k8s:enc:kms:v2:vault:...",
-		"/kubernetes.io/cronjobs/n/a", protobuf(t, "batch/v1beta1", "CronJob",
+		"/kubernetes.io/cronjobs/n/a", encodeProtobuf(t, "batch/v1beta1", "CronJob",
 			&batchv1.CronJob{ObjectMeta: meta, Spec: batchv1.CronJobSpec{Schedule: "@daily"}}),
-		"/registry/horizontalpodautoscalers/n/a", protobuf(t, "autoscaling/v1", "HorizontalPodAutoscaler",
+		"/registry/horizontalpodautoscalers/n/a", encodeProtobuf(t, "autoscaling/v1", "HorizontalPodAutoscaler",
 			&autoscalingv1.HorizontalPodAutoscaler{ObjectMeta: meta,
 				Spec: autoscalingv1.HorizontalPodAutoscalerSpec{TargetCPUUtilizationPercentage: ptr.To[int32](70)}}),
-		"/registry/ingress/n/a", protobuf(t, "extensions/v1beta1", "Ingress", &networkingv1beta1.Ingress{ObjectMeta: meta,
+		"/registry/ingress/n/a", encodeProtobuf(t, "extensions/v1beta1", "Ingress", &networkingv1beta1.Ingress{ObjectMeta: meta,
 			Spec: networkingv1beta1.IngressSpec{Backend: &networkingv1beta1.IngressBackend{ServiceName: "web"}}}),
-		"/openshift.io/routes/n/a", protobuf(t, "route.openshift.io/v1", "Route", &meta),
-		"/registry/masterleases/10.0.0.1", protobuf(t, "v1", "Endpoints", &corev1.Endpoints{}),
+		"/openshift.io/routes/n/a", encodeProtobuf(t, "route.openshift.io/v1", "Route", &meta),
+		"/registry/masterleases/10.0.0.1", encodeProtobuf(t, "v1", "Endpoints", &corev1.Endpoints{}),
 		"/calico/ipam/a", `{"cidr": "10.0.0.0/26"}`,
 		"compact_rev_key", "7",
-	)), Most)
+	)), MaxFileSize)
 	require.NoError(t, err)
 	notes, objects, _ := strings.Cut(string(data), "---\n")
 	assert.Equal(t, `# The objects of an etcd snapshot
@@ -98,7 +98,7 @@ func TestASnapshotWithAuthenticationGetsANote(t *testing.T) {
 			return tx.Bucket([]byte("auth")).Put([]byte("authEnabled"), []byte{value})
 		}))
 		require.NoError(t, db.Close())
-		text, err := Read(file, Most)
+		text, err := Read(file, MaxFileSize)
 		require.NoError(t, err)
 		return string(text)
 	}
@@ -106,7 +106,7 @@ func TestASnapshotWithAuthenticationGetsANote(t *testing.T) {
 	assert.NotContains(t, readWithAuthEnabled(0), "authentication")
 }
 
-func TestLimitsOfASnapshot(t *testing.T) {
+func TestSnapshotLimitsAreEnforced(t *testing.T) {
 	const key = "/registry/configmaps/n/a"
 	value := `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}`
 	file := filepath.Join(t.TempDir(), "snapshot.db")
@@ -118,13 +118,13 @@ func TestLimitsOfASnapshot(t *testing.T) {
 	history := snapshotOf(slices.Repeat([]string{key, value}, 100)...)
 	assert.NoError(t, read(history, 1000), "only the newest version counts")
 	assert.ErrorContains(t, read(history, 100), "have more than 100 bytes")
-	assert.ErrorContains(t, read(snapshotOf(key, "k8s:enc:aescbc:v1:"), Most),
+	assert.ErrorContains(t, read(snapshotOf(key, "k8s:enc:aescbc:v1:"), MaxFileSize),
 		"has no Kubernetes objects that ksim can read; configmaps that are encrypted in the snapshot (n/a)")
 
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
 	_, _ = zip.Write(history)
 	require.NoError(t, zip.Close())
-	assert.NoError(t, read(packed.Bytes(), Most))
-	assert.ErrorContains(t, read(history[:len(history)/2], Most), "is cut off")
+	assert.NoError(t, read(packed.Bytes(), MaxFileSize))
+	assert.ErrorContains(t, read(history[:len(history)/2], MaxFileSize), "is cut off")
 }

@@ -28,11 +28,11 @@ const (
 	Budget = 424 << 20
 	// InteractiveBudget is the heap budget for interactive sessions, which can last for hours and be rewound. Their small
 	// live heap is collected in a few milliseconds, and reusing memory is cheaper than touching new pages.
-	Small = 128 << 20
+	InteractiveBudget = 128 << 20
 	// minGrowthPercent is how much the heap may always grow between collections, as a percentage of the live heap. It
 	// bounds the GC cost for a heap that is near or over the budget.
-	leastGrowth = 40
-	heapObjects = "/memory/classes/heap/objects:bytes"
+	minGrowthPercent  = 40
+	heapObjectsMetric = "/memory/classes/heap/objects:bytes"
 )
 
 // enabled is set by Enable, before main starts.
@@ -50,55 +50,55 @@ func Enable() {
 }
 
 // GCTuner keeps the process's heap within a budget. The zero GCTuner leaves garbage collection to the runtime.
-type Keeper struct {
+type GCTuner struct {
 	lock   sync.Mutex
 	budget uint64
 	limit  uint64 // the heap size that triggers a collection; 0 means never
 }
 
 // NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless Enable was called.
-func Keep(budget int) *Keeper {
-	k := &Keeper{budget: uint64(budget)}
+func NewGCTuner(budget int) *GCTuner {
+	k := &GCTuner{budget: uint64(budget)}
 	if enabled {
-		k.allow(4 << 20) // the runtime's minimum heap size
+		k.setLimit(4 << 20) // the runtime's minimum heap size
 	}
 	return k
 }
 
 // CollectIfNeeded runs the garbage collector if the heap has reached its limit. The check takes about a microsecond.
 // Other callers do not wait while one caller collects.
-func (k *Keeper) Look() { k.collect(1) }
+func (k *GCTuner) CollectIfNeeded() { k.collect(1) }
 
 // CollectAfterRun runs the garbage collector if the heap has reached half its limit, so that reports can reuse the
 // memory of finished runs.
-func (k *Keeper) Ended() { k.collect(2) }
+func (k *GCTuner) CollectAfterRun() { k.collect(2) }
 
 // collect runs the garbage collector if the heap has reached limit/divisor.
-func (k *Keeper) collect(part uint64) {
+func (k *GCTuner) collect(divisor uint64) {
 	if !k.lock.TryLock() {
 		return
 	}
 	defer k.lock.Unlock()
-	if k.limit == 0 || heap() < k.limit/part {
+	if k.limit == 0 || heapSize() < k.limit/divisor {
 		return
 	}
 	runtime.GC()
-	k.allow(heap())
+	k.setLimit(heapSize())
 }
 
 // setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set well above it,
 // as a fallback in case CollectIfNeeded is not called. That trigger is a percentage of the future live heap, which may
 // be much larger, so a memory limit is set as well.
-func (k *Keeper) allow(live uint64) {
-	k.limit = limit(k.budget, live)
+func (k *GCTuner) setLimit(live uint64) {
+	k.limit = heapLimit(k.budget, live)
 	debug.SetMemoryLimit(int64(min(k.limit*2, math.MaxInt64)))
 	debug.SetGCPercent(int(min(k.limit*3/2*100/max(live, 1), math.MaxInt32)))
 }
 
-func limit(budget, live uint64) uint64 { return max(budget, live+live*leastGrowth/100) }
+func heapLimit(budget, live uint64) uint64 { return max(budget, live+live*minGrowthPercent/100) }
 
-func heap() uint64 {
-	sample := [...]metrics.Sample{{Name: heapObjects}}
+func heapSize() uint64 {
+	sample := [...]metrics.Sample{{Name: heapObjectsMetric}}
 	metrics.Read(sample[:])
 	return sample[0].Value.Uint64()
 }

@@ -43,7 +43,7 @@ func apiClient(t *testing.T, c *simtest.Cluster) (*http.Client, string) {
 
 // TestAPIResponsesMatchRealServer sends the requests in testdata/api.txt in order, and compares the responses with the
 // expectations in that file.
-func TestTheAPIAnswersAsARealServer(t *testing.T) {
+func TestAPIResponsesMatchRealServer(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Speed: simtest.OnDemand})
 	client, server := apiClient(t, c)
 	text, err := os.ReadFile("testdata/api.txt")
@@ -65,14 +65,14 @@ func TestTheAPIAnswersAsARealServer(t *testing.T) {
 			assert.NotRegexp(t, rest, answer(), asked)
 		default:
 			asked = line
-			answer = ask(t, client, word, server+found.Replace(rest))
+			answer = sendRequest(t, client, word, server+found.Replace(rest))
 		}
 	}
 }
 
 // sendRequest sends a request written as "URL | Header: value | body" and waits for the response headers. The returned
 // function waits for the body, and returns the status, selected headers and the body as one string.
-func ask(t *testing.T, client *http.Client, method, request string) func() string {
+func sendRequest(t *testing.T, client *http.Client, method, request string) func() string {
 	t.Helper()
 	parts := strings.Split(request, " | ")
 	header, body := http.Header{}, ""

@@ -92,14 +92,14 @@ func (c *client) do(ctx context.Context, method, path, body string) (string, err
 }
 
 // mustDo is like do, but fails the test on an error.
-func (c *client) must(t *testing.T, method, path, body string) string {
+func (c *client) mustDo(t *testing.T, method, path, body string) string {
 	t.Helper()
 	text, err := c.do(t.Context(), method, path, body)
 	require.NoError(t, err)
 	return text
 }
 
-const configMaps = "/api/v1/namespaces/default/configmaps"
+const configMapsPath = "/api/v1/namespaces/default/configmaps"
 
 func configMap(name, value string) string {
 	return fmt.Sprintf(`{"metadata": {"name": %q}, "data": {"value": %q}}`, name, value)

@@ -22,12 +22,12 @@ type connection struct {
 	number int
 
 	// These fields are accessed only from the session's goroutine.
-	run  *session.Run // the simulation run in which the connection was opened
-	lost bool         // the simulated connection no longer exists
+	run  *session.InteractiveRun // the simulation run in which the connection was opened
+	lost bool                    // the simulated connection no longer exists
 
 	lock     sync.Mutex
 	changed  *sync.Cond // signaled when paused or closed changes
-	held     bool       // blocks all writes, including replies to pings
+	paused   bool       // blocks all writes, including replies to pings
 	closed   bool
 	calls    map[int]*call
 	lastCall int
@@ -39,25 +39,25 @@ func (s *Server) connect(p *Port, socket *net.TCPConn) {
 	c := &connection{Conn: socket, server: s, calls: map[int]*call{}}
 	c.changed = sync.NewCond(&c.lock)
 	s.lock.Lock()
-	s.last++
-	c.number, s.connections[s.last] = s.last, c
+	s.lastConnection++
+	c.number, s.connections[s.lastConnection] = s.lastConnection, c
 	s.lock.Unlock()
-	s.send(c, &gateway.Message{Does: gateway.Connect, API: p.API, Address: p.Address})
+	s.send(c, &gateway.Message{Action: gateway.Connect, API: p.API, Address: p.Address})
 }
 
 // setPaused blocks or unblocks writes to the connection.
-func (c *connection) hold(silent bool) {
+func (c *connection) setPaused(paused bool) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	if c.held != silent {
-		c.held = silent
+	if c.paused != paused {
+		c.paused = paused
 		c.changed.Broadcast()
 	}
 }
 
 func (c *connection) Write(data []byte) (int, error) {
 	c.lock.Lock()
-	for c.held && !c.closed {
+	for c.paused && !c.closed {
 		c.changed.Wait()
 	}
 	c.lock.Unlock()
@@ -71,7 +71,7 @@ func (c *connection) Read(data []byte) (int, error) {
 	var timeout net.Error
 	if err != nil && !(errors.As(err, &timeout) && timeout.Timeout()) {
 		c.lock.Lock()
-		held := c.held
+		held := c.paused
 		c.lock.Unlock()
 		if held {
 			_ = c.Close() // the client has already disconnected
@@ -88,7 +88,7 @@ func (c *connection) Close() error {
 	c.closed = true
 	c.changed.Broadcast()
 	for _, call := range c.calls { // any order: each call is ended independently
-		call.parts.put(part{end: true, err: net.ErrClosed})
+		call.parts.put(responsePart{end: true, err: net.ErrClosed})
 	}
 	c.lock.Unlock()
 	if was {
@@ -98,7 +98,7 @@ func (c *connection) Close() error {
 	s.lock.Lock()
 	delete(s.connections, c.number)
 	s.lock.Unlock()
-	s.send(c, &gateway.Message{Does: gateway.Close})
+	s.send(c, &gateway.Message{Action: gateway.Close})
 	return err
 }
 
@@ -110,13 +110,13 @@ func (c *connection) reset() {
 
 // call is an in-flight request whose response is relayed from the simulation to the client.
 type call struct {
-	number int
-	parts  *mailbox[part]
-	unsent atomic.Int64 // bytes queued but not yet written to the client
+	number      int
+	parts       *mailbox[responsePart]
+	unsentBytes atomic.Int64 // bytes queued but not yet written to the client
 }
 
 // responsePart is one piece of a response: its status and header, a chunk of data, or its end.
-type part struct {
+type responsePart struct {
 	status int
 	header gateway.Header // the response header, or the trailer if end is set
 	data   []byte
@@ -125,7 +125,7 @@ type part struct {
 }
 
 // startCall registers a new call and sends its request to the simulation.
-func (c *connection) begin(m *gateway.Message) *call {
+func (c *connection) startCall(m *gateway.Message) *call {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	if maps.EqualFunc(m.Header, c.header, slices.Equal) { // share the map so that the recording stores only one copy
@@ -133,15 +133,15 @@ func (c *connection) begin(m *gateway.Message) *call {
 	}
 	c.header = m.Header
 	c.lastCall++
-	new := &call{number: c.lastCall, parts: newMailbox[part]()}
+	new := &call{number: c.lastCall, parts: newMailbox[responsePart]()}
 	if c.calls[new.number], m.Call = new, new.number; c.closed {
-		new.parts.put(part{end: true, err: net.ErrClosed})
+		new.parts.put(responsePart{end: true, err: net.ErrClosed})
 	}
 	c.server.send(c, m)
 	return new
 }
 
-func (c *connection) forget(old *call) {
+func (c *connection) removeCall(old *call) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	delete(c.calls, old.number)
@@ -152,8 +152,8 @@ type peer Server
 
 func (p *peer) Connected(number int, err error) {
 	s := (*Server)(p)
-	if c := s.find(number); c != nil && err == nil {
-		s.dialled.next.put(tls.Server(c, s.tls))
+	if c := s.findConnection(number); c != nil && err == nil {
+		s.listener.incoming.put(tls.Server(c, s.tls))
 	} else {
 		p.Lost(number, err)
 	}
@@ -161,10 +161,10 @@ func (p *peer) Connected(number int, err error) {
 
 // closeDelay is how long a real connection stays open after the simulated one ends, so that pending responses can be
 // written. A heuristic: much longer than a loopback write, but too short for a person to notice.
-const lastWords = 50 * time.Millisecond
+const closeDelay = 50 * time.Millisecond
 
 func (p *peer) Lost(number int, err error) {
-	c := (*Server)(p).find(number)
+	c := (*Server)(p).findConnection(number)
 	if c == nil {
 		return
 	}
@@ -173,38 +173,40 @@ func (p *peer) Lost(number int, err error) {
 	if errors.Is(err, hardware.ErrClosed) {
 		end = func() { _ = c.Close() } // an orderly close; the client sees EOF
 	}
-	time.AfterFunc(lastWords, end)
+	time.AfterFunc(closeDelay, end)
 }
 
 func (p *peer) Head(connection, call, status int, header gateway.Header) {
-	p.tell(connection, call, part{status: status, header: header})
+	p.enqueueResponse(connection, call, responsePart{status: status, header: header})
 }
 
-func (p *peer) Write(connection, call int, data []byte) { p.tell(connection, call, part{data: data}) }
+func (p *peer) Write(connection, call int, data []byte) {
+	p.enqueueResponse(connection, call, responsePart{data: data})
+}
 
 func (p *peer) End(connection, call int, trailer gateway.Header, err error) {
-	p.tell(connection, call, part{end: true, header: trailer, err: err})
+	p.enqueueResponse(connection, call, responsePart{end: true, header: trailer, err: err})
 }
 
 // maxUnsentBytes is how much of a stream is buffered for a client that does not read. Beyond that the stream is
 // aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
-const mostUnsent = 256 << 20
+const maxUnsentBytes = 256 << 20
 
-func (p *peer) tell(number, of int, next part) {
-	p.answers++
-	c := (*Server)(p).find(number)
+func (p *peer) enqueueResponse(number, callNumber int, next responsePart) {
+	p.responseCount++
+	c := (*Server)(p).findConnection(number)
 	if c == nil {
 		return
 	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	call := c.calls[of]
+	call := c.calls[callNumber]
 	if call == nil {
 		return
 	}
-	if call.unsent.Add(int64(len(next.data))) > mostUnsent+int64(len(next.data)) {
-		delete(c.calls, of)
-		next = part{end: true, err: errors.New("the client does not read")}
+	if call.unsentBytes.Add(int64(len(next.data))) > maxUnsentBytes+int64(len(next.data)) {
+		delete(c.calls, callNumber)
+		next = responsePart{end: true, err: errors.New("the client does not read")}
 	}
 	call.parts.put(next)
 }

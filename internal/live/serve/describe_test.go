@@ -39,17 +39,17 @@ func TestDiscoveryFollowsTheRelease(t *testing.T) {
 	} {
 		target, ok := discovery.Parse(c.path)
 		require.True(t, ok)
-		body := discovery.Builtin(api.ReleaseOf(c.minor)).Answer(target, accept, "").Body
+		body := discovery.Builtin(api.ReleaseOf(c.minor)).Serve(target, accept, "").Body
 		assert.Contains(t, body, c.has, c)
 		assert.NotContains(t, body, c.lacks, c)
 	}
 }
 
 func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
-	service := discovery.Service{GroupPriority: 100}
+	service := discovery.APIService{GroupPriority: 100}
 	service.Group, service.Version = "metrics.k8s.io", "v1beta1"
 	listed := func() string {
-		return discovery.Builtin(api.ReleaseOf(36)).With(nil, []discovery.Service{service}).Answer(discovery.Target{},
+		return discovery.Builtin(api.ReleaseOf(36)).WithExtensions(nil, []discovery.APIService{service}).Serve(discovery.Target{},
 			"application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", "").Body
 	}
 	assert.Contains(t, listed(), `"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`)
@@ -57,12 +57,12 @@ func TestAnUnavailableAPIServiceIsListedAsStale(t *testing.T) {
 	assert.Contains(t, listed(), `"kind":"PodMetrics"`)
 }
 
-func TestOpenAPIDefinesAllThatItRefersTo(t *testing.T) {
+func TestOpenAPIHasNoDanglingReferences(t *testing.T) {
 	thorough.Skip(t)
 	reference := regexp.MustCompile(`"\$ref":"#/(?:definitions|parameters|components/schemas)/([^"]+)"`)
 	for _, minor := range []int{api.OldestMinor, 15, 21, 24, api.NewestMinor} {
 		release := api.ReleaseOf(minor)
-		documents := openapi.Of(sim.New(1), release)
+		documents := openapi.ForRelease(sim.New(1), release)
 		check := func(text []byte, err error) {
 			require.NoError(t, err)
 			var doc struct {
@@ -98,27 +98,27 @@ func TestKindsAreServedInEveryVersion(t *testing.T) {
 	c := dial(t, cluster.Kubeconfig, "cp-1")
 	const v1 = "/apis/autoscaling/v1/namespaces/default/horizontalpodautoscalers"
 	v2 := strings.Replace(v1, "v1", "v2", 1)
-	c.must(t, "POST", v2, `{"metadata":{"name":"a"},"spec":{"scaleTargetRef":{"kind":"Deployment","name":"web",
+	c.mustDo(t, "POST", v2, `{"metadata":{"name":"a"},"spec":{"scaleTargetRef":{"kind":"Deployment","name":"web",
 		"apiVersion":"apps/v1"},"maxReplicas":5,"metrics":[{"type":"External","external":{"metric":{"name":"e"},
 		"target":{"type":"Value","value":"3"}}}]}}`)
-	patched := c.must(t, "PATCH", v1+"/a", `{"spec":{"targetCPUUtilizationPercentage":70}}`)
+	patched := c.mustDo(t, "PATCH", v1+"/a", `{"spec":{"targetCPUUtilizationPercentage":70}}`)
 	assert.Contains(t, patched, `[{\"type\":\"External\",\"external\":{\"metricName\":\"e\",\"targetValue\":\"3\"}}]`)
 	assert.Contains(t, patched, `"f:targetCPUUtilizationPercentage"`)
-	assert.Regexp(t, `"value":"3".*"averageUtilization":70`, c.must(t, "GET", v2+"/a", ""))
+	assert.Regexp(t, `"value":"3".*"averageUtilization":70`, c.mustDo(t, "GET", v2+"/a", ""))
 
 	const events = "/apis/events.k8s.io/v1/namespaces/default/events"
-	c.must(t, "POST", events, `{"metadata":{"name":"e"},"eventTime":"2026-01-01T00:00:00.000000Z","action":"Do",
+	c.mustDo(t, "POST", events, `{"metadata":{"name":"e"},"eventTime":"2026-01-01T00:00:00.000000Z","action":"Do",
 		"reportingController":"a.io/b","reportingInstance":"i","reason":"Did","type":"Normal","note":"hello",
 		"regarding":{"kind":"Pod","name":"p","namespace":"default"}}`)
-	assert.Contains(t, c.must(t, "GET", "/api/v1/namespaces/default/events/e", ""), `"message":"hello"`)
-	assert.Contains(t, c.must(t, "GET", events+"?fieldSelector=regarding.name=p", ""), `"note":"hello"`)
+	assert.Contains(t, c.mustDo(t, "GET", "/api/v1/namespaces/default/events/e", ""), `"message":"hello"`)
+	assert.Contains(t, c.mustDo(t, "GET", events+"?fieldSelector=regarding.name=p", ""), `"note":"hello"`)
 	_, err := c.do(t.Context(), "PATCH", events+"/e", `{"note":"bye"}`)
 	assert.ErrorContains(t, err, "field is immutable")
 	_, err = c.do(t.Context(), "GET", events+"/none", "")
 	assert.ErrorContains(t, err, "events.events.k8s.io")
 }
 
-const gadgets = `
+const gadgetCRD = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: gadgets.example.com}
@@ -134,7 +134,7 @@ spec:
 `
 
 func TestRealKubectlExplainsAndValidates(t *testing.T) {
-	for _, kubectl := range programs(t, "kubectl") {
+	for _, kubectl := range findPrograms(t, "kubectl") {
 		t.Run(kubectl, func(t *testing.T) {
 			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(kubectl, "topology=single", "workers=1")})
 			folder := t.TempDir()
@@ -147,7 +147,7 @@ func TestRealKubectlExplainsAndValidates(t *testing.T) {
 				return k("apply -f " + file + " " + strings.Join(flags, " "))
 			}
 			assert.Contains(t, k("explain deployment.spec.strategy"), "enum: Recreate, RollingUpdate")
-			apply(gadgets)
+			apply(gadgetCRD)
 			k("wait --for condition=established crd/gadgets.example.com")
 			assert.Contains(t, k("explain gadget.size"), "How large it is.")
 			// kubectl validates the items of a List on the client side, using OpenAPI v2.

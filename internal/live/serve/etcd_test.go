@@ -25,14 +25,14 @@ on() { ETCDCTL_ENDPOINTS=${members[$1-1]} e "${@:2}"; }
 // TestEtcdctlMatchesTranscripts runs the transcripts in testdata/etcdctl. A line that begins with "$ " is a bash
 // command, or a simulator command if it continues with "ksim ". The lines after a bash command are its expected output,
 // in which * matches any text within a line.
-func TestEtcdctl(t *testing.T) {
+func TestEtcdctlMatchesTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/etcdctl/*.txt")
 	require.NoError(t, err)
-	for _, etcdctl := range programs(t, "etcdctl") {
+	for _, etcdctl := range findPrograms(t, "etcdctl") {
 		for _, file := range files {
 			t.Run(etcdctl+"/"+strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 				t.Parallel()
-				playTranscript(t, etcdctl, file)
+				runTranscript(t, etcdctl, file)
 			})
 		}
 	}
@@ -41,7 +41,7 @@ func TestEtcdctl(t *testing.T) {
 // TestRealAPIServerRunsOnTheSimulatedEtcd checks that a real API server can read what the simulated ones stored, and
 // that the simulated controllers act on its writes.
 func TestRealAPIServerRunsOnTheSimulatedEtcd(t *testing.T) {
-	apiserver, kubectl := programs(t, "kube-apiserver")[0], programs(t, "kubectl")[0]
+	apiserver, kubectl := findPrograms(t, "kube-apiserver")[0], findPrograms(t, "kubectl")[0]
 	c, folder := simtest.Start(t, simtest.Options{Set: []string{"workers=1"}}), t.TempDir()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd
 	require.Contains(t, c.Run("kubectl get deployment web"), "1/1")
 }
 
-func playTranscript(t *testing.T, etcdctl, file string) {
+func runTranscript(t *testing.T, etcdctl, file string) {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	c := simtest.Start(t, simtest.Options{Speed: 5,

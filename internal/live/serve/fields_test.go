@@ -25,7 +25,7 @@ spec:
 `
 
 func TestKubectlMovesToServerSideApplyAndLeavesReplicasToAnAutoscaler(t *testing.T) {
-	for _, kubectl := range programs(t, "kubectl") {
+	for _, kubectl := range findPrograms(t, "kubectl") {
 		t.Run(kubectl, func(t *testing.T) {
 			c := simtest.Start(t, simtest.Options{Speed: 50, Set: releaseFor(kubectl)})
 			file := filepath.Join(t.TempDir(), "web.yaml")

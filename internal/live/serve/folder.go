@@ -26,21 +26,21 @@ import (
 
 // tlsCredentials holds the certificates of one server. They are generated on every start, and the CA key is never
 // written to disk.
-type keys struct {
-	server                       *tls.Config
-	authority, client, clientKey []byte // PEM-encoded
+type tlsCredentials struct {
+	server                        *tls.Config
+	caCert, clientCert, clientKey []byte // PEM-encoded
 }
 
-func newKeys() (*keys, error) {
-	authority, err := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "ksim"}, IsCA: true,
+func newTLSCredentials() (*tlsCredentials, error) {
+	authority, err := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "ksim"}, IsCA: true,
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil)
 	if err != nil {
 		return nil, err
 	}
-	server, serverErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "localhost"},
+	server, serverErr := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "localhost"},
 		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, authority)
-	client, clientErr := issue(&x509.Certificate{Subject: pkix.Name{CommonName: "kubernetes-admin"},
+	client, clientErr := issueCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "kubernetes-admin"},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, authority)
 	if err := errors.Join(serverErr, clientErr); err != nil {
 		return nil, err
@@ -49,23 +49,23 @@ func newKeys() (*keys, error) {
 	trusted := x509.NewCertPool()
 	trusted.AddCert(authority.Leaf)
 	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
-	return &keys{&tls.Config{Certificates: []tls.Certificate{*server}, ClientCAs: trusted,
+	return &tlsCredentials{&tls.Config{Certificates: []tls.Certificate{*server}, ClientCAs: trusted,
 		ClientAuth: tls.RequireAndVerifyClientCert, NextProtos: []string{"h2", "http/1.1"}},
 		encode("CERTIFICATE", authority.Leaf.Raw), encode("CERTIFICATE", client.Leaf.Raw), encode("PRIVATE KEY", key)}, err
 }
 
 // issueCertificate generates a key and a certificate signed by issuer. If issuer is nil, the certificate is
 // self-signed.
-func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, error) {
+func issueCertificate(template *x509.Certificate, issuer *tls.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
 	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
-	if by == nil {
-		by = &tls.Certificate{Leaf: template, PrivateKey: key}
+	if issuer == nil {
+		issuer = &tls.Certificate{Leaf: template, PrivateKey: key}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, by.Leaf, key.Public(), by.PrivateKey)
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer.Leaf, key.Public(), issuer.PrivateKey)
 	if err != nil {
 		return nil, err
 	}
@@ -74,27 +74,27 @@ func issue(template *x509.Certificate, by *tls.Certificate) (*tls.Certificate, e
 }
 
 // ClientConfigDir is the directory with the kubeconfig and certificates that clients need to connect.
-type Folder struct {
+type ClientConfigDir struct {
 	Path       string   // the directory's absolute path
 	Kubeconfig string   // the path of the kubeconfig file
-	Kubectl    []string // environment variables for kubectl and client-go, as NAME=value
-	Etcdctl    []string // environment variables for etcdctl, as NAME=value
+	KubectlEnv []string // environment variables for kubectl and client-go, as NAME=value
+	EtcdctlEnv []string // environment variables for etcdctl, as NAME=value
 	temporary  bool
 }
 
 // kubeconfigUser is the name of the only user in the generated kubeconfig.
-const user = "ksim-admin"
+const kubeconfigUser = "ksim-admin"
 
 // isGeneratedKubeconfig reports whether ksim wrote the kubeconfig at path and no user has been added since. Only such a
 // file may be overwritten.
-func ours(path string) bool {
+func isGeneratedKubeconfig(path string) bool {
 	var config struct{ Users []struct{ Name string } }
 	text, err := os.ReadFile(path)
-	return err == nil && yaml.Unmarshal(text, &config) == nil && len(config.Users) == 1 && config.Users[0].Name == user
+	return err == nil && yaml.Unmarshal(text, &config) == nil && len(config.Users) == 1 && config.Users[0].Name == kubeconfigUser
 }
 
-func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
-	if f = (&Folder{temporary: path == ""}); f.temporary {
+func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *ClientConfigDir, err error) {
+	if f = (&ClientConfigDir{temporary: path == ""}); f.temporary {
 		if path, err = os.MkdirTemp("", "ksim-"); err != nil {
 			return nil, err
 		}
@@ -103,7 +103,7 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 		return nil, err
 	}
 	f.Kubeconfig = filepath.Join(f.Path, "kubeconfig")
-	f.Kubectl = []string{"KUBECONFIG=" + f.Kubeconfig}
+	f.KubectlEnv = []string{"KUBECONFIG=" + f.Kubeconfig}
 	var members []string
 	for _, p := range ports {
 		if p.API == gateway.Etcd {
@@ -111,15 +111,15 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 		}
 	}
 	etcd := func(name string) string { return filepath.Join(f.Path, "etcd", name) }
-	f.Etcdctl = []string{"ETCDCTL_ENDPOINTS=" + strings.Join(members, ","), "ETCDCTL_CACERT=" + etcd("ca.crt"),
+	f.EtcdctlEnv = []string{"ETCDCTL_ENDPOINTS=" + strings.Join(members, ","), "ETCDCTL_CACERT=" + etcd("ca.crt"),
 		"ETCDCTL_CERT=" + etcd("client.crt"), "ETCDCTL_KEY=" + etcd("client.key")}
 	files := []struct {
 		path string
 		text []byte
-	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.authority}, {etcd("client.crt"), k.client},
-		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(export(f.Etcdctl) + "\n")}}
+	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.caCert}, {etcd("client.crt"), k.clientCert},
+		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(exportCommand(f.EtcdctlEnv) + "\n")}}
 	for _, file := range files {
-		if _, err := os.Lstat(file.path); err == nil && !ours(f.Kubeconfig) {
+		if _, err := os.Lstat(file.path); err == nil && !isGeneratedKubeconfig(f.Kubeconfig) {
 			return nil, fmt.Errorf("%s exists and is not from ksim; name another folder", file.path)
 		}
 	}
@@ -134,31 +134,33 @@ func writeFolder(path string, ports []*Port, k *keys) (f *Folder, err error) {
 
 // TestEnv returns all environment variables for a test program, as NAME=value. It also moves kubectl's cache into the
 // directory, because the default cache would grow with every new port.
-func (f *Folder) ForTests() []string {
-	return slices.Concat(f.Kubectl, f.Etcdctl,
+func (f *ClientConfigDir) TestEnv() []string {
+	return slices.Concat(f.KubectlEnv, f.EtcdctlEnv,
 		[]string{"USE_EXISTING_CLUSTER=true", "KUBECACHEDIR=" + filepath.Join(f.Path, "cache")})
 }
 
 // ExportLines returns two shell commands that point a shell at the cluster: one for kubectl and one for etcdctl.
-func (f *Folder) Lines() []string { return []string{export(f.Kubectl), export(f.Etcdctl)} }
+func (f *ClientConfigDir) ExportLines() []string {
+	return []string{exportCommand(f.KubectlEnv), exportCommand(f.EtcdctlEnv)}
+}
 
 // ShortExportLines is like ExportLines, but sources the etcdctl variables from a file so that the lines fit on a
 // screen.
-func (f *Folder) ShortLines() []string {
-	return []string{export(f.Kubectl), "source " + printable.Quoted(filepath.Join(f.Path, "etcd", "env"))}
+func (f *ClientConfigDir) ShortExportLines() []string {
+	return []string{exportCommand(f.KubectlEnv), "source " + printable.ShellQuote(filepath.Join(f.Path, "etcd", "env"))}
 }
 
-func export(variables []string) string {
+func exportCommand(variables []string) string {
 	line := "export"
 	for _, v := range variables {
 		name, value, _ := strings.Cut(v, "=")
-		line += " " + name + "=" + printable.Quoted(value)
+		line += " " + name + "=" + printable.ShellQuote(value)
 	}
 	return line
 }
 
 // remove deletes the directory if it is temporary.
-func (f *Folder) remove() {
+func (f *ClientConfigDir) remove() {
 	if f != nil && f.temporary {
 		_ = os.RemoveAll(f.Path) // on failure, the system eventually cleans up its temporary directory
 	}
@@ -166,13 +168,13 @@ func (f *Folder) remove() {
 
 // kubeconfig renders a kubeconfig for the Kubernetes API ports. The default context is named ksim, and each API server
 // has a context named after its machine.
-func kubeconfig(ports []*Port, k *keys) []byte {
+func kubeconfig(ports []*Port, k *tlsCredentials) []byte {
 	type object = map[string]any
 	var clusters, contexts []object
 	add := func(name string, p *Port) {
 		clusters = append(clusters,
-			object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.authority}})
-		contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": user}})
+			object{"name": name, "cluster": object{"server": p.URL(), "certificate-authority-data": k.caCert}})
+		contexts = append(contexts, object{"name": name, "context": object{"cluster": name, "user": kubeconfigUser}})
 	}
 	add("ksim", ports[0])
 	for _, p := range ports {
@@ -181,7 +183,7 @@ func kubeconfig(ports []*Port, k *keys) []byte {
 		}
 	}
 	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // marshaling plain data cannot fail
-		"clusters": clusters, "contexts": contexts, "users": []object{{"name": user,
-			"user": object{"client-certificate-data": k.client, "client-key-data": k.clientKey}}}})
+		"clusters": clusters, "contexts": contexts, "users": []object{{"name": kubeconfigUser,
+			"user": object{"client-certificate-data": k.clientCert, "client-key-data": k.clientKey}}}})
 	return text
 }

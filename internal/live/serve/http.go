@@ -14,10 +14,10 @@ import (
 
 // maxRequestBytes is the size of the largest request body or gRPC message that is forwarded. A heuristic: above the
 // limits of the API server (3 MiB) and etcd (2 MiB), so that they reject oversized requests with their own errors.
-const mostInRequest = 16 << 20
+const maxRequestBytes = 16 << 20
 
 // droppedHeaders lists the request headers that are irrelevant to the simulation or vary between invocations.
-var unrecorded = [...]string{"Accept-Encoding", "Content-Length", "Grpc-Accept-Encoding", "Kubectl-Command",
+var droppedHeaders = [...]string{"Accept-Encoding", "Content-Length", "Grpc-Accept-Encoding", "Kubectl-Command",
 	"Kubectl-Session", "Te"}
 
 type connectionKey struct{}
@@ -27,41 +27,41 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 }
 
 // httpExchange is a real HTTP request and its response.
-type exchange struct {
+type httpExchange struct {
 	*call
-	connection *connection
-	w          http.ResponseWriter
-	grpc       bool
-	begun      bool     // part of the response has been written
-	socket     net.Conn // the hijacked connection after a protocol upgrade; nil before
-	gone       func()   // cancels the exchange when the client disconnects
+	connection      *connection
+	w               http.ResponseWriter
+	isGRPC          bool
+	responseStarted bool     // part of the response has been written
+	socket          net.Conn // the hijacked connection after a protocol upgrade; nil before
+	cancel          func()   // cancels the exchange when the client disconnects
 }
 
 // serveHTTP forwards a request to the simulation and writes the response to the client.
 func serveHTTP(w http.ResponseWriter, r *http.Request) {
-	ctx, gone := context.WithCancel(r.Context())
-	defer gone()
-	x := &exchange{connection: ctx.Value(connectionKey{}).(*connection), w: w, gone: gone,
-		grpc: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
-	m := &gateway.Message{Does: gateway.Request, Method: r.Method, URL: r.URL.RequestURI(),
-		Header: gateway.Header(r.Header.Clone()), Streams: x.grpc || r.Header.Get("Upgrade") != ""}
-	for _, name := range unrecorded {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	x := &httpExchange{connection: ctx.Value(connectionKey{}).(*connection), w: w, cancel: cancel,
+		isGRPC: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
+	m := &gateway.Message{Action: gateway.Request, Method: r.Method, URL: r.URL.RequestURI(),
+		Header: gateway.Header(r.Header.Clone()), Streaming: x.isGRPC || r.Header.Get("Upgrade") != ""}
+	for _, name := range droppedHeaders {
 		delete(m.Header, name)
 	}
-	if !m.Streams {
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, mostInRequest))
+	if !m.Streaming {
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
 			return
 		}
 		m.Body = string(body)
 	}
-	x.call = x.connection.begin(m)
-	defer x.connection.forget(x.call)
-	if x.grpc {
+	x.call = x.connection.startCall(m)
+	defer x.connection.removeCall(x.call)
+	if x.isGRPC {
 		go x.readMessages(r.Body)
 	}
-	if !x.answer(ctx) {
+	if !x.writeResponse(ctx) {
 		x.send(gateway.Cancel, nil)
 		if x.socket == nil {
 			panic(http.ErrAbortHandler) // makes the HTTP server reset the stream
@@ -72,17 +72,17 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (x *exchange) send(does gateway.Action, data []byte) {
-	x.connection.server.send(x.connection, &gateway.Message{Does: does, Call: x.number, Body: string(data)})
+func (x *httpExchange) send(action gateway.Action, data []byte) {
+	x.connection.server.send(x.connection, &gateway.Message{Action: action, Call: x.number, Body: string(data)})
 }
 
 // writeResponse writes the response parts as they arrive, and reports whether the response completed successfully.
-func (x *exchange) answer(ctx context.Context) bool {
+func (x *httpExchange) writeResponse(ctx context.Context) bool {
 	for {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-x.parts.filled:
+		case <-x.parts.notEmpty:
 		}
 		for _, p := range x.parts.take() {
 			if p.end {
@@ -102,21 +102,21 @@ func (x *exchange) answer(ctx context.Context) bool {
 	}
 }
 
-func (x *exchange) flush() {
-	if x.socket == nil && x.begun {
+func (x *httpExchange) flush() {
+	if x.socket == nil && x.responseStarted {
 		x.w.(http.Flusher).Flush()
 	}
 }
 
-func (x *exchange) write(p part) (err error) {
-	defer x.unsent.Add(-int64(len(p.data)))
-	x.begun = true
+func (x *httpExchange) write(p responsePart) (err error) {
+	defer x.unsentBytes.Add(-int64(len(p.data)))
+	x.responseStarted = true
 	switch {
 	case p.status != 0:
 		return x.writeHead(p)
 	case x.socket != nil:
 		_, err = x.socket.Write(p.data)
-	case x.grpc:
+	case x.isGRPC:
 		_, err = x.w.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(p.data))), p.data...))
 	default:
 		_, err = x.w.Write(p.data)
@@ -124,7 +124,7 @@ func (x *exchange) write(p part) (err error) {
 	return err
 }
 
-func (x *exchange) writeHead(p part) error {
+func (x *httpExchange) writeHead(p responsePart) error {
 	for name, values := range p.header { // any order: the entries are copied into another map
 		x.w.Header()[name] = values
 	}
@@ -141,8 +141,8 @@ func (x *exchange) writeHead(p part) error {
 }
 
 // readBytes forwards the data that a client sends after a protocol upgrade.
-func (x *exchange) readBytes(from io.Reader) {
-	defer x.gone()
+func (x *httpExchange) readBytes(from io.Reader) {
+	defer x.cancel()
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := from.Read(buffer)
 		if n > 0 {
@@ -156,7 +156,7 @@ func (x *exchange) readBytes(from io.Reader) {
 
 // readMessages forwards the messages of a gRPC call, stripping the five-byte prefix of each (grpc/grpc,
 // doc/PROTOCOL-HTTP2.md).
-func (x *exchange) readMessages(from io.Reader) {
+func (x *httpExchange) readMessages(from io.Reader) {
 	for {
 		var prefix [5]byte
 		_, err := io.ReadFull(from, prefix[:])
@@ -165,13 +165,13 @@ func (x *exchange) readMessages(from io.Reader) {
 			return
 		}
 		size := binary.BigEndian.Uint32(prefix[1:])
-		if compressed := prefix[0] != 0; err != nil || compressed || size > mostInRequest {
-			x.gone()
+		if compressed := prefix[0] != 0; err != nil || compressed || size > maxRequestBytes {
+			x.cancel()
 			return
 		}
 		message := make([]byte, size)
 		if _, err := io.ReadFull(from, message); err != nil {
-			x.gone()
+			x.cancel()
 			return
 		}
 		x.send(gateway.Send, message)

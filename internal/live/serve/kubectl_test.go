@@ -17,7 +17,7 @@ import (
 // TestKubectlManagesAWorkload checks that a real kubectl can roll a Deployment out and back and drain a node, and that
 // it prints the same tables as ksim's built-in kubectl.
 func TestKubectlManagesAWorkload(t *testing.T) {
-	for _, program := range programs(t, "kubectl") {
+	for _, program := range findPrograms(t, "kubectl") {
 		t.Run(program, func(t *testing.T) {
 			c := simtest.Start(t, simtest.Options{Speed: 10, Set: releaseFor(program)})
 			cache := "--cache-dir=" + t.TempDir()
@@ -50,7 +50,7 @@ func TestKubectlManagesAWorkload(t *testing.T) {
 // TestHelmInstallsUpgradesAndRollsBack installs a chart with a hook and a custom resource, then upgrades it, rolls it
 // back and uninstalls it.
 func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
-	for _, program := range programs(t, "helm") {
+	for _, program := range findPrograms(t, "helm") {
 		t.Run(program, func(t *testing.T) {
 			c := simtest.Start(t, simtest.Options{Speed: 5})
 			c.Env = append(c.Env, "HOME="+t.TempDir())
@@ -73,8 +73,8 @@ func TestHelmInstallsUpgradesAndRollsBack(t *testing.T) {
 
 // TestK9sFollowsTheCluster runs k9s in tmux, and checks that it can delete a pod and shows a failed node.
 func TestK9sFollowsTheCluster(t *testing.T) {
-	tmux := programs(t, "tmux")[0]
-	for _, program := range programs(t, "k9s") {
+	tmux := findPrograms(t, "tmux")[0]
+	for _, program := range findPrograms(t, "k9s") {
 		t.Run(program, func(t *testing.T) {
 			c, home := simtest.Start(t, simtest.Options{Speed: 10}), t.TempDir()
 			c.Env = append(c.Env, "HOME="+home, "K9S_CONFIG_DIR="+home, "K9S_LOGS_DIR="+home)

@@ -11,13 +11,13 @@ import (
 const (
 	// onDemandSpeed is the simulation speed used while a client waits on an otherwise paused clock. A heuristic: the five
 	// minutes before an eviction take three seconds, yet an unanswered request does not consume days of virtual time.
-	hurry = 100
+	onDemandSpeed = 100
 	// clientReactionTime is how long the clock pauses after a response if a client is only watching for a change. A
 	// heuristic: kubectl wait exits within a few milliseconds of seeing its condition, so the clock stops at the same
 	// moment every time.
-	reaction = 100 * time.Millisecond
+	clientReactionTime = 100 * time.Millisecond
 	// maxTimeSlice is the longest real time for which the server runs without checking its ports and incoming messages.
-	slice = 20 * time.Millisecond
+	maxTimeSlice = 20 * time.Millisecond
 )
 
 // Run advances virtual time until ctx is done or the run reaches its maximum length. It simulates speed virtual seconds
@@ -27,17 +27,17 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	c := &s.clock
-	if c.speed != speed || c.left != s.session.Now() || c.last.IsZero() { // first call, or the caller has changed the speed or moved the clock
-		c.speed, c.last, c.owed = speed, time.Now(), 0
+	if c.speed != speed || c.stoppedAt != s.session.Now() || c.lastAdvance.IsZero() { // first call, or the caller has changed the speed or moved the clock
+		c.speed, c.lastAdvance, c.lag = speed, time.Now(), 0
 	}
-	defer func() { c.left = s.session.Now() }()
+	defer func() { c.stoppedAt = s.session.Now() }()
 	for ctx.Err() == nil && s.Expired() == nil {
 		s.Deliver()
 		var rest time.Duration
 		if speed > 0 {
-			rest = s.pass(c, speed, func() bool { return false })
+			rest = s.advance(c, speed, func() bool { return false })
 		} else {
-			rest = s.passOnDemand(c)
+			rest = s.advanceOnDemand(c)
 		}
 		if after != nil {
 			after()
@@ -46,9 +46,9 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
-		case <-s.inbox.filled:
+		case <-s.inbox.notEmpty:
 			if speed > 0 { // catch up first, so that the message is delivered at its arrival time
-				s.pass(c, speed, func() bool { return false })
+				s.advance(c, speed, func() bool { return false })
 			}
 		}
 	}
@@ -56,53 +56,53 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 
 // Expired returns an error if the run has reached its maximum length, after which Run no longer advances time.
 func (s *Server) Expired() error {
-	if s.session.Now() < scenario.MaxLength {
+	if s.session.Now() < scenario.MaxDuration {
 		return nil
 	}
 	return fmt.Errorf("the cluster has ended: it has run for %g days of its own time, which is the limit",
-		scenario.MaxLength.Hours()/24)
+		scenario.MaxDuration.Hours()/24)
 }
 
 // clock ties virtual time to real time.
 type clock struct {
-	speed    float64
-	left     time.Duration // the virtual time at which Run last returned
-	last     time.Time     // the real time of the last advance
-	owed     time.Duration // how far virtual time lagged behind its target after the last advance
-	answered time.Time     // the real time of the last response to a client
+	speed        float64
+	stoppedAt    time.Duration // the virtual time at which Run last returned
+	lastAdvance  time.Time     // the real time of the last advance
+	lag          time.Duration // how far virtual time lagged behind its target after the last advance
+	lastResponse time.Time     // the real time of the last response to a client
 }
 
 // advance runs the events that are due at the given speed, stopping early if shouldStop returns true. It returns the
 // real time to sleep before the next call.
-func (s *Server) pass(c *clock, speed float64, enough func() bool) (rest time.Duration) {
-	const mostOwed = time.Second // In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
+func (s *Server) advance(c *clock, speed float64, shouldStop func() bool) (rest time.Duration) {
+	const maxLag = time.Second // In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
 	now, from := time.Now(), s.session.Now()
-	c.owed = time.Duration(min(float64(c.owed)+float64(now.Sub(c.last))*speed, float64(mostOwed)*speed))
-	c.last = now
+	c.lag = time.Duration(min(float64(c.lag)+float64(now.Sub(c.lastAdvance))*speed, float64(maxLag)*speed))
+	c.lastAdvance = now
 	events := 0
-	s.session.Advance(min(from+c.owed, scenario.MaxLength), func() bool {
+	s.session.Advance(min(from+c.lag, scenario.MaxDuration), func() bool {
 		events++
-		return enough() || events%256 == 0 && time.Since(now) > slice
+		return shouldStop() || events%256 == 0 && time.Since(now) > maxTimeSlice
 	})
-	c.owed -= s.session.Now() - from
-	return min(time.Duration(float64(s.session.Rest()-c.owed)/speed), slice)
+	c.lag -= s.session.Now() - from
+	return min(time.Duration(float64(s.session.TimeToNextEvent()-c.lag)/speed), maxTimeSlice)
 }
 
 // advanceOnDemand is the equivalent of advance for speed 0: it advances time only while a client or command is waiting.
-func (s *Server) passOnDemand(c *clock) (rest time.Duration) {
+func (s *Server) advanceOnDemand(c *clock) (rest time.Duration) {
 	waiting := func() bool {
 		forAnswer, forChange := s.session.Clients().Waiting()
-		return forAnswer || s.session.Busy() && !s.Patient || forChange && time.Since(c.answered) >= reaction
+		return forAnswer || s.session.Busy() && !s.CallerDrivesCommands || forChange && time.Since(c.lastResponse) >= clientReactionTime
 	}
 	if !waiting() {
-		c.last, c.owed = time.Now(), 0
-		return slice
+		c.lastAdvance, c.lag = time.Now(), 0
+		return maxTimeSlice
 	}
-	answers := s.answers
-	c.owed = max(c.owed, hurry*time.Millisecond) // most responses arrive within this much virtual time, which avoids a sleep
-	return s.pass(c, hurry, func() bool {
-		if s.answers != answers {
-			answers, c.answered = s.answers, time.Now()
+	answers := s.responseCount
+	c.lag = max(c.lag, onDemandSpeed*time.Millisecond) // most responses arrive within this much virtual time, which avoids a sleep
+	return s.advance(c, onDemandSpeed, func() bool {
+		if s.responseCount != answers {
+			answers, c.lastResponse = s.responseCount, time.Now()
 		}
 		return !waiting()
 	})

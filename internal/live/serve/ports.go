@@ -14,12 +14,12 @@ import (
 // Port is the real TCP port for a simulated address. It is closed while the simulated address refuses connections.
 type Port struct {
 	gateway.Port
-	Real     string // the real listen address, such as 127.0.0.1:41234
-	listener net.Listener
+	ListenAddr string // the real listen address, such as 127.0.0.1:41234
+	listener   net.Listener
 }
 
 // portsOf lists the ports of a cluster. The first one is the endpoint that administrators use.
-func portsOf(c *spec.Cluster) (ports []*Port) {
+func portsOf(c *spec.ClusterSpec) (ports []*Port) {
 	for _, p := range gateway.PortsOf(c) {
 		ports = append(ports, &Port{Port: p})
 	}
@@ -27,7 +27,7 @@ func portsOf(c *spec.Cluster) (ports []*Port) {
 }
 
 // URL returns the URL at which real clients reach the port.
-func (p *Port) URL() string { return "https://" + p.Real }
+func (p *Port) URL() string { return "https://" + p.ListenAddr }
 
 // realURL maps a simulated URL, which may contain a machine name or an IP address, to the URL of its real port. It
 // returns the URL unchanged if there is no such port.
@@ -45,12 +45,12 @@ func (p *Port) open(s *Server) error {
 	if p.listener != nil {
 		return nil
 	}
-	listener, err := net.Listen("tcp", cmp.Or(p.Real, "127.0.0.1:0"))
+	listener, err := net.Listen("tcp", cmp.Or(p.ListenAddr, "127.0.0.1:0"))
 	if err != nil {
 		return fmt.Errorf("no port for %s: %w", p.Address, err)
 	}
-	if p.listener = listener; p.Real == "" {
-		p.Real = listener.Addr().String()
+	if p.listener = listener; p.ListenAddr == "" {
+		p.ListenAddr = listener.Addr().String()
 	}
 	go func() {
 		for {
@@ -77,34 +77,34 @@ func (p *Port) close() {
 
 // queueListener is the HTTP server's net.Listener. It yields each real connection once its simulated counterpart is
 // established.
-type handover struct {
-	next   *mailbox[net.Conn]
-	taken  []net.Conn
-	closed chan struct{}
+type queueListener struct {
+	incoming *mailbox[net.Conn]
+	pending  []net.Conn
+	closed   chan struct{}
 }
 
-func newHandover() *handover {
-	return &handover{next: newMailbox[net.Conn](), closed: make(chan struct{})}
+func newQueueListener() *queueListener {
+	return &queueListener{incoming: newMailbox[net.Conn](), closed: make(chan struct{})}
 }
 
-func (h *handover) Accept() (net.Conn, error) {
-	for len(h.taken) == 0 {
+func (h *queueListener) Accept() (net.Conn, error) {
+	for len(h.pending) == 0 {
 		select {
 		case <-h.closed:
 			return nil, net.ErrClosed
-		case <-h.next.filled:
-			h.taken = h.next.take()
+		case <-h.incoming.notEmpty:
+			h.pending = h.incoming.take()
 		}
 	}
-	c := h.taken[0]
-	h.taken = h.taken[1:]
+	c := h.pending[0]
+	h.pending = h.pending[1:]
 	return c, nil
 }
 
 // Close is called once, by the HTTP server.
-func (h *handover) Close() error {
+func (h *queueListener) Close() error {
 	close(h.closed)
 	return nil
 }
 
-func (h *handover) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+func (h *queueListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }

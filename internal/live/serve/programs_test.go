@@ -16,7 +16,7 @@ import (
 
 // findPrograms returns all versions of a real program on the PATH, such as kubectl and kubectl-1.36. It skips the test
 // if there are none or KSIM_TESTS=all is not set.
-func programs(t *testing.T, name string) (found []string) {
+func findPrograms(t *testing.T, name string) (found []string) {
 	t.Helper()
 	thorough.Skip(t)
 	versioned := regexp.MustCompile("^" + name + `(-[0-9.]+)?$`)

@@ -25,50 +25,50 @@ import (
 
 // Server serves a session's cluster on real ports.
 type Server struct {
-	Folder *Folder // the kubeconfig and certificates that clients need to connect
-	Ports  []*Port
+	ClientConfig *ClientConfigDir // the kubeconfig and certificates that clients need to connect
+	Ports        []*Port
 	// CallerDrivesCommands means that a running typed command does not advance time at speed 0, because the caller
 	// advances it.
-	Patient bool
+	CallerDrivesCommands bool
 
-	session *session.Session
-	run     *session.Run // the run that the current connections belong to
-	tls     *tls.Config
-	http    *http.Server
-	dialled *handover
-	inbox   *mailbox[func()] // functions to run on the session's goroutine
-	clock   clock
-	answers int // the number of response parts that the simulation has sent to clients
+	session       *session.Session
+	run           *session.InteractiveRun // the run that the current connections belong to
+	tls           *tls.Config
+	http          *http.Server
+	listener      *queueListener
+	inbox         *mailbox[func()] // functions to run on the session's goroutine
+	clock         clock
+	responseCount int // the number of response parts that the simulation has sent to clients
 
-	lock        sync.Mutex
-	connections map[int]*connection
-	last        int // the number of the newest connection
+	lock           sync.Mutex
+	connections    map[int]*connection
+	lastConnection int // the number of the newest connection
 }
 
 // Listen opens the ports of a session and writes a kubeconfig and etcd's certificates to folder. If folder is "", it
 // uses a temporary directory that Close removes. Clients are served only during calls to Run or Deliver. Listen fails
 // if a port cannot be opened or the directory cannot be written.
 func Listen(f *session.Session, folder string) (*Server, error) {
-	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, dialled: newHandover(),
+	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, listener: newQueueListener(),
 		Ports: portsOf(f.Scenario.Spec)}
 	for _, m := range slices.Concat(f.Scenario.Messages, f.Received()) {
-		s.last = max(s.last, m.Connection)
+		s.lastConnection = max(s.lastConnection, m.Connection)
 	}
-	keys, err := newKeys()
+	keys, err := newTLSCredentials()
 	if err != nil {
 		return nil, err
 	}
 	s.tls = keys.server
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: withConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
-	go func() { _ = s.http.Serve(s.dialled) }() // Serve returns when Close is called
+	go func() { _ = s.http.Serve(s.listener) }() // Serve returns when Close is called
 	for _, p := range s.Ports {
 		if err == nil {
 			err = p.open(s)
 		}
 	}
 	if err == nil {
-		s.Folder, err = writeFolder(folder, s.Ports, keys)
+		s.ClientConfig, err = writeClientConfigDir(folder, s.Ports, keys)
 	}
 	if err != nil {
 		s.Close()
@@ -85,7 +85,7 @@ func (s *Server) Close() {
 	}
 	s.resetAll()
 	_ = s.http.Close() // errors during shutdown are not actionable
-	s.Folder.remove()
+	s.ClientConfig.remove()
 }
 
 // Do schedules fn to run on the session's goroutine, between two events. It may be called from any goroutine.
@@ -94,8 +94,8 @@ func (s *Server) Do(fn func()) { s.inbox.put(fn) }
 // Deliver passes pending client messages to the session, and updates the real ports and connections to match the
 // simulated ones. Call it whenever time has advanced. If the session was rewound, all connections are reset.
 func (s *Server) Deliver() {
-	if s.run != s.session.Run {
-		s.adopt()
+	if s.run != s.session.InteractiveRun {
+		s.adoptCurrentRun()
 	}
 	for _, fn := range s.inbox.take() {
 		fn()
@@ -108,24 +108,24 @@ func (s *Server) Deliver() {
 		}
 	}
 	for _, simulated := range s.session.Clients().Open() {
-		if c := s.find(simulated.Number); c != nil && simulated.Conn != nil {
-			c.hold(simulated.Conn.Silent())
+		if c := s.findConnection(simulated.Number); c != nil && simulated.Conn != nil {
+			c.setPaused(simulated.Conn.Silent())
 		}
 	}
 }
 
 // adoptCurrentRun switches to the session's current run. It resets the real connections, which belong to the previous
 // run, and closes the run's simulated connections, which have no real client.
-func (s *Server) adopt() {
+func (s *Server) adoptCurrentRun() {
 	first := s.run == nil
-	s.run = s.session.Run
+	s.run = s.session.InteractiveRun
 	s.session.Clients().Peer, s.session.Clients().RealURL = (*peer)(s), s.realURL
 	if first {
 		return
 	}
 	s.resetAll()
 	for _, c := range slices.Clone(s.session.Clients().Open()) {
-		s.session.Receive(&gateway.Message{Does: gateway.Close, Connection: c.Number})
+		s.session.Receive(&gateway.Message{Action: gateway.Close, Connection: c.Number})
 	}
 }
 
@@ -133,7 +133,7 @@ func (s *Server) adopt() {
 func (s *Server) send(c *connection, m *gateway.Message) {
 	m.Connection = c.number
 	s.Do(func() {
-		if m.Does == gateway.Connect {
+		if m.Action == gateway.Connect {
 			c.run = s.run
 		}
 		if !c.lost && c.run == s.run { // resetAll misses a connection that its client has just closed
@@ -142,7 +142,7 @@ func (s *Server) send(c *connection, m *gateway.Message) {
 	})
 }
 
-func (s *Server) find(number int) *connection {
+func (s *Server) findConnection(number int) *connection {
 	s.lock.Lock()
 	defer s.lock.Unlock()
 	return s.connections[number]
@@ -161,19 +161,19 @@ func (s *Server) resetAll() {
 
 // mailbox is an unbounded queue between goroutines, so senders never block.
 type mailbox[T any] struct {
-	lock   sync.Mutex
-	items  []T
-	filled chan struct{} // signaled after each put
+	lock     sync.Mutex
+	items    []T
+	notEmpty chan struct{} // signaled after each put
 }
 
-func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{filled: make(chan struct{}, 1)} }
+func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{notEmpty: make(chan struct{}, 1)} }
 
 func (m *mailbox[T]) put(item T) {
 	m.lock.Lock()
 	m.items = append(m.items, item)
 	m.lock.Unlock()
 	select {
-	case m.filled <- struct{}{}:
+	case m.notEmpty <- struct{}{}:
 	default:
 	}
 }

@@ -22,10 +22,10 @@ import (
 	"ksim/simtest"
 )
 
-func TestAPortRefusesResetsAndAnswersAsTheSimulatedOne(t *testing.T) {
+func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
 	direct, balanced := dial(t, c.Kubeconfig, "cp-2"), dial(t, c.Kubeconfig, "ksim")
-	watch, err := direct.open(t.Context(), "GET", configMaps+"?watch=true", "")
+	watch, err := direct.open(t.Context(), "GET", configMapsPath+"?watch=true", "")
 	require.NoError(t, err)
 
 	c.Run("ssh cp-2 systemctl stop kubelet && fault kill kube-apiserver@cp-2 && sleep 10")
@@ -33,10 +33,10 @@ func TestAPortRefusesResetsAndAnswersAsTheSimulatedOne(t *testing.T) {
 	assert.Error(t, err, "a reset, or an early end if a write of the client has met the reset first")
 	_, err = direct.do(t.Context(), "GET", "/readyz", "")
 	assert.ErrorIs(t, err, syscall.ECONNREFUSED)
-	assert.Equal(t, "ok", balanced.must(t, "GET", "/readyz", ""), "the balancer has two more servers")
+	assert.Equal(t, "ok", balanced.mustDo(t, "GET", "/readyz", ""), "the balancer has two more servers")
 
 	c.Run("ssh cp-2 systemctl start kubelet; sleep 60")
-	assert.Equal(t, "ok", direct.must(t, "GET", "/readyz", ""), "the same port is open again")
+	assert.Equal(t, "ok", direct.mustDo(t, "GET", "/readyz", ""), "the same port is open again")
 }
 
 // kubectl shows the body of a failed discovery request only if it is plain text. The cp-1 context exists even without a
@@ -47,44 +47,44 @@ func TestAnExpiredServerCertificateIsExplainedInPlainText(t *testing.T) {
 	assert.Regexp(t, `^502 Bad Gateway: [^{]*certificate has expired`, err)
 }
 
-func TestAMachineThatIsOffAcceptsAndNeverAnswers(t *testing.T) {
+func TestConnectionToPoweredOffMachineHangs(t *testing.T) {
 	t.Parallel()
 	thorough.Skip(t)
-	l := listen(t)
+	l := newServedSession(t)
 	l.session.Type("fault crash cp-2")
-	l.play(time.Second)
-	direct := dial(t, l.Folder.Kubeconfig, "cp-2")
+	l.advance(time.Second)
+	direct := dial(t, l.ClientConfig.Kubeconfig, "cp-2")
 	var err error
-	l.during(func() {
+	l.serveWhile(func() {
 		_, err = direct.do(t.Context(), "GET", "/readyz", "")
 	})
 	assert.ErrorIs(t, err, syscall.ECONNRESET)
 	assert.Greater(t, l.session.Now(), 2*time.Minute, "nothing comes until the simulated kernel gives the dial up")
 }
 
-func TestNobodyGetsInWithoutTheClientCertificate(t *testing.T) {
+func TestClientCertificateIsRequired(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
 	browser := dial(t, c.Kubeconfig, "ksim")
 	assert.True(t, strings.HasPrefix(browser.url, "https://127.0.0.1:"))
 	browser.transport.TLSClientConfig.Certificates = nil
-	_, err := browser.do(t.Context(), "POST", configMaps, configMap("intruder", ""))
+	_, err := browser.do(t.Context(), "POST", configMapsPath, configMap("intruder", ""))
 	assert.Error(t, err)
 	browser.url = strings.Replace(browser.url, "https", "http", 1)
-	_, err = browser.do(t.Context(), "POST", configMaps, configMap("intruder", ""))
+	_, err = browser.do(t.Context(), "POST", configMapsPath, configMap("intruder", ""))
 	assert.Error(t, err)
 	assert.NotContains(t, c.Run("kubectl get configmaps"), "intruder")
 }
 
 // servedSession is a session with open ports whose time advances only when the test asks for it.
-type listener struct {
+type servedSession struct {
 	*serve.Server
 	session *session.Session
 }
 
-func listen(t *testing.T) *listener {
+func newServedSession(t *testing.T) *servedSession {
 	t.Helper()
-	driver := &cli.Driver{}
-	in, err := driver.Live("playground", true)
+	driver := &cli.SessionOptions{}
+	in, err := driver.LoadForClients("playground", true)
 	require.NoError(t, err)
 	f, err := driver.Open(in)
 	require.NoError(t, err)
@@ -92,10 +92,10 @@ func listen(t *testing.T) *listener {
 	server, err := serve.Listen(f, "")
 	require.NoError(t, err)
 	t.Cleanup(server.Close)
-	return &listener{server, f}
+	return &servedSession{server, f}
 }
 
-func (l *listener) during(client func()) {
+func (l *servedSession) serveWhile(client func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
@@ -104,11 +104,11 @@ func (l *listener) during(client func()) {
 	l.Run(ctx, 0, nil)
 }
 
-func (l *listener) play(d time.Duration) {
+func (l *servedSession) advance(d time.Duration) {
 	l.session.Advance(l.session.Now()+d, func() bool { return false })
 }
 
-const scaleWeb = "/apis/apps/v1/namespaces/default/deployments/web/scale"
+const webScalePath = "/apis/apps/v1/namespaces/default/deployments/web/scale"
 
 func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} { // any order: the subtests are independent
@@ -116,82 +116,82 @@ func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
 			if size > 1 {
 				thorough.Skip(t)
 			}
-			l := listen(t)
-			c := dial(t, l.Folder.Kubeconfig, "ksim")
-			l.during(func() {
-				c.must(t, "POST", configMaps, configMap("odd", "${name} $$ \u00e4 "+strings.Repeat("x", size)))
-				_, _ = c.do(t.Context(), "POST", configMaps, "\xff\x00 is no text")
+			l := newServedSession(t)
+			c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
+			l.serveWhile(func() {
+				c.mustDo(t, "POST", configMapsPath, configMap("odd", "${name} $$ \u00e4 "+strings.Repeat("x", size)))
+				_, _ = c.do(t.Context(), "POST", configMapsPath, "\xff\x00 is no text")
 			})
 			l.session.Type("fault crash worker-1")
-			l.play(time.Second)
-			l.during(func() { c.must(t, "PATCH", scaleWeb, `{"spec": {"replicas": 5}}`) })
-			l.play(time.Minute)
+			l.advance(time.Second)
+			l.serveWhile(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 5}}`) })
+			l.advance(time.Minute)
 
 			file := filepath.Join(t.TempDir(), "session.yaml")
 			require.NoError(t, l.session.SaveOver(file))
 			saved, err := (&cli.Request{}).LoadOne(file)
 			require.NoError(t, err)
 			require.Equal(t, l.session.Received(), saved.Messages)
-			replayed, err := story.Play(saved.Scenario, saved.OwnSeed(), runner.Options{})
+			replayed, err := story.Simulate(saved.Scenario, saved.DefaultSeed(), runner.Options{})
 			require.NoError(t, err)
 			assert.Equal(t, l.session.Digest(), replayed.Result.Digest)
 		})
 	}
 }
 
-func TestAClientsChangeIsACauseAndCanBeUndone(t *testing.T) {
-	l := listen(t)
-	c := dial(t, l.Folder.Kubeconfig, "ksim")
+func TestClientWriteIsTracedAndCanBeUndone(t *testing.T) {
+	l := newServedSession(t)
+	c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
 	var watch io.ReadCloser
-	l.during(func() {
-		c.must(t, "PATCH", scaleWeb, `{"spec": {"replicas": 4}}`)
-		c.must(t, "POST", configMaps, configMap("same-act", ""))
-		watch, _ = c.open(t.Context(), "GET", configMaps+"?watch=true", "")
+	l.serveWhile(func() {
+		c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`)
+		c.mustDo(t, "POST", configMapsPath, configMap("same-act", ""))
+		watch, _ = c.open(t.Context(), "GET", configMapsPath+"?watch=true", "")
 	})
-	l.play(10 * time.Second)
+	l.advance(10 * time.Second)
 	pods := l.session.Report().Pods
 	why, err := l.session.Why(pods[len(pods)-1].Name, l.session.Now(), false, story.Style{Width: 200})
 	require.NoError(t, err)
 	assert.Contains(t, why, "▶ tester: patch deployment/default/web (scale)")
 
 	assert.Equal(t, "tester: patch deployment/default/web (scale)", l.session.Undo())
-	l.during(func() {
+	l.serveWhile(func() {
 		_, err := io.ReadAll(watch)
 		assert.Error(t, err)
-		assert.Contains(t, c.must(t, "GET", scaleWeb, ""), `"spec":{"replicas":3}`)
-		assert.NotContains(t, c.must(t, "GET", configMaps, ""), "same-act")
+		assert.Contains(t, c.mustDo(t, "GET", webScalePath, ""), `"spec":{"replicas":3}`)
+		assert.NotContains(t, c.mustDo(t, "GET", configMapsPath, ""), "same-act")
 	})
 	assert.Len(t, l.session.Clients().Open(), 1, "the connection of the other try is closed in this one, too")
 	assert.True(t, l.session.Redo(), "clients that come back do not end the way back")
 }
 
-func TestTheForecastOutlastsReadsButNotChanges(t *testing.T) {
-	l := listen(t)
-	c, f := dial(t, l.Folder.Kubeconfig, "ksim"), l.session
-	for f.Ahead() == 0 {
-		f.Prepare(f.Now(), func() bool { return f.Ahead() > 0 })
+func TestForecastSurvivesReadsButNotWrites(t *testing.T) {
+	l := newServedSession(t)
+	c, f := dial(t, l.ClientConfig.Kubeconfig, "ksim"), l.session
+	for f.Lookahead() == 0 {
+		f.Prepare(f.Now(), func() bool { return f.Lookahead() > 0 })
 	}
 	assert.Nil(t, f.Forecast(), "the future is exact")
-	l.during(func() { c.must(t, "GET", scaleWeb, "") })
+	l.serveWhile(func() { c.mustDo(t, "GET", webScalePath, "") })
 	assert.NotNil(t, f.Forecast())
 	assert.Equal(t, f.Now(), f.Report().Duration, "the present is not drawn from a forecast")
-	l.during(func() { c.must(t, "PATCH", scaleWeb, `{"spec": {"replicas": 4}}`) })
+	l.serveWhile(func() { c.mustDo(t, "PATCH", webScalePath, `{"spec": {"replicas": 4}}`) })
 	f.Prepare(f.Now(), func() bool { return true })
 	assert.Nil(t, f.Forecast())
 }
 
 func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
-	l := listen(t)
-	c := dial(t, l.Folder.Kubeconfig, "ksim")
-	l.during(func() { _, _ = c.open(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
+	l := newServedSession(t)
+	c := dial(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveWhile(func() { _, _ = c.open(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
 	assert.Less(t, l.session.Now(), 100*time.Millisecond)
 	forAnswer, forChange := l.session.Clients().Waiting()
 	assert.False(t, forAnswer || forChange, "an informer only listens")
 
 	l.session.Type("sleep 5; kubectl create configmap awaited")
-	l.Patient = true
-	l.during(func() {
-		watch, err := c.open(t.Context(), "GET", configMaps+"?watch=true&fieldSelector=metadata.name=awaited", "")
+	l.CallerDrivesCommands = true
+	l.serveWhile(func() {
+		watch, err := c.open(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=awaited", "")
 		if assert.NoError(t, err) {
 			_, _ = watch.Read(make([]byte, 1))
 			watch.Close()
@@ -200,8 +200,8 @@ func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 	assert.Greater(t, l.session.Now(), 5*time.Second)
 }
 
-func TestSomebodysOwnKubeconfigIsNotOverwritten(t *testing.T) {
-	l, folder := listen(t), t.TempDir()
+func TestUserKubeconfigIsNotOverwritten(t *testing.T) {
+	l, folder := newServedSession(t), t.TempDir()
 	for range 2 {
 		again, err := serve.Listen(l.session, folder)
 		require.NoError(t, err, "ksim replaces its own files")

@@ -26,12 +26,12 @@ import (
 // TestSnapshotsAreInterchangeable saves a snapshot of a simulated cluster and starts a real etcd and each real API
 // server from it. It then changes objects there and starts a simulated cluster from a snapshot of the real one.
 func TestSnapshotsAreInterchangeable(t *testing.T) {
-	newest := func(name string) string { return slices.Max(programs(t, name)) }
+	newest := func(name string) string { return slices.Max(findPrograms(t, name)) }
 	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), "etcdutl", newest("kubectl")
 	if _, err := exec.LookPath(etcdutl); err != nil {
 		etcdutl = etcdctl // up to v3.5, etcdctl can also restore snapshots
 	}
-	for _, apiserver := range programs(t, "kube-apiserver") {
+	for _, apiserver := range findPrograms(t, "kube-apiserver") {
 		t.Run(apiserver, func(t *testing.T) {
 			real := &realCluster{t: t, folder: t.TempDir(), kubectl: kubectl}
 			release := regexp.MustCompile(`v1\.\d+`).FindString(real.run(apiserver, "--version"))
@@ -47,31 +47,31 @@ func TestSnapshotsAreInterchangeable(t *testing.T) {
 			real.run(etcdutl, "snapshot", "status", "simulated.db")
 			real.run(etcdutl, "snapshot", "restore", "simulated.db", "--data-dir", "data")
 			real.start(etcd, apiserver)
-			kinds := strings.Join(strings.Fields(real.ask("api-resources --verbs list -o name")), ",")
-			real.ask("get -A " + kinds)
+			kinds := strings.Join(strings.Fields(real.runKubectl("api-resources --verbs list -o name")), ",")
+			real.runKubectl("get -A " + kinds)
 			const own = "get -n shop all,configmaps,secrets,ingresses,pdb,endpointslices,pvc,widgets " +
 				"-o custom-columns=KIND:kind,NAME:metadata.name,UID:metadata.uid"
-			objects := real.ask(own)
-			assert.ElementsMatch(t, lines(simulated.Run("kubectl "+own)), lines(objects))
+			objects := real.runKubectl(own)
+			assert.ElementsMatch(t, normalizedLines(simulated.Run("kubectl "+own)), normalizedLines(objects))
 			assert.Contains(t, objects, "Widget")
-			assert.NotRegexp(t, `(?i)decod|is registered|panic`, real.log(apiserver))
+			assert.NotRegexp(t, `(?i)decod|is registered|panic`, real.readLog(apiserver))
 
-			real.ask("-n shop delete configmap settings")
-			real.ask("-n shop create configmap real --from-literal colour=green")
-			real.ask("-n shop create service nodeport real --tcp 80")
+			real.runKubectl("-n shop delete configmap settings")
+			real.runKubectl("-n shop create configmap real --from-literal colour=green")
+			real.runKubectl("-n shop create service nodeport real --tcp 80")
 			real.run(etcdctl, "--endpoints", real.etcd, "snapshot", "save", "real.db")
 			copied := simtest.Start(t, simtest.Options{Scenario: filepath.Join(real.folder, "real.db"),
 				Speed: simtest.OnDemand})
 			const kept = "get -n shop all,configmaps,secrets,ingresses,pdb,pvc,widgets " +
 				"-o custom-columns=KIND:kind,NAME:metadata.name,UID:metadata.uid"
-			assert.ElementsMatch(t, lines(real.ask(kept)), lines(copied.Run("kubectl "+kept)))
+			assert.ElementsMatch(t, normalizedLines(real.runKubectl(kept)), normalizedLines(copied.Run("kubectl "+kept)))
 			assert.Equal(t, "green", copied.Run("kubectl -n shop get configmap real -o jsonpath={.data.colour}"))
 		})
 	}
 }
 
 // normalizedLines returns the lines of a table without padding or warnings.
-func lines(table string) (all []string) {
+func normalizedLines(table string) (all []string) {
 	for line := range strings.Lines(table) {
 		if !strings.HasPrefix(line, "Warning:") {
 			all = append(all, strings.Join(strings.Fields(line), " "))
@@ -100,24 +100,24 @@ func (r *realCluster) run(program string, args ...string) string {
 	return string(out)
 }
 
-func (r *realCluster) kubectlWith(line string) []string {
+func (r *realCluster) kubectlArgs(line string) []string {
 	return append([]string{"--server", r.api, "--token", "admin", "--insecure-skip-tls-verify", "--cache-dir", "cache",
 		"--kubeconfig", os.DevNull}, strings.Fields(line)...)
 }
 
-func (r *realCluster) ask(line string) string {
+func (r *realCluster) runKubectl(line string) string {
 	r.t.Helper()
-	return r.run(r.kubectl, r.kubectlWith(line)...)
+	return r.run(r.kubectl, r.kubectlArgs(line)...)
 }
 
-func (r *realCluster) log(program string) string {
+func (r *realCluster) readLog(program string) string {
 	text, err := os.ReadFile(filepath.Join(r.folder, program+".log"))
 	require.NoError(r.t, err)
 	return string(text)
 }
 
 // startInBackground runs a program until the test ends.
-func (r *realCluster) serve(program, args string) {
+func (r *realCluster) startInBackground(program, args string) {
 	log, err := os.Create(filepath.Join(r.folder, program+".log"))
 	require.NoError(r.t, err)
 	command := r.command(program, strings.Fields(args)...)
@@ -146,18 +146,18 @@ func (r *realCluster) start(etcd, apiserver string) {
 	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, "tokens"), []byte("admin,admin,1,system:masters"), 0o600))
 	port := r.freePort()
 	r.etcd, r.api = fmt.Sprint("http://127.0.0.1:", r.freePort()), fmt.Sprint("https://127.0.0.1:", port)
-	r.serve(etcd, fmt.Sprintf("--data-dir data --listen-client-urls %s --advertise-client-urls %[1]s "+
+	r.startInBackground(etcd, fmt.Sprintf("--data-dir data --listen-client-urls %s --advertise-client-urls %[1]s "+
 		"--listen-peer-urls http://127.0.0.1:%d", r.etcd, r.freePort()))
-	r.serve(apiserver, fmt.Sprintf("--etcd-servers %s --secure-port %d --bind-address 127.0.0.1 --cert-dir certs "+
+	r.startInBackground(apiserver, fmt.Sprintf("--etcd-servers %s --secure-port %d --bind-address 127.0.0.1 --cert-dir certs "+
 		"--advertise-address 10.0.0.99 --service-cluster-ip-range 10.96.0.0/12 --authorization-mode RBAC "+
 		"--token-auth-file tokens --service-account-key-file sa.key --service-account-signing-key-file sa.key "+
 		"--service-account-issuer https://example.com", r.etcd, port))
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
-		if r.command(r.kubectl, r.kubectlWith("get --raw /readyz")...).Run() == nil {
+		if r.command(r.kubectl, r.kubectlArgs("get --raw /readyz")...).Run() == nil {
 			return
 		}
 		if time.Now().After(end) {
-			r.t.Fatalf("the API server is not ready:\n%s\n%s", r.log(etcd), r.log(apiserver))
+			r.t.Fatalf("the API server is not ready:\n%s\n%s", r.readLog(etcd), r.readLog(apiserver))
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"ksim/simtest"
 )
 
-var soak = flag.Duration("soak", 0, "how long TestSoak runs, in real time")
+var soakDuration = flag.Duration("soak", 0, "how long TestSoak runs, in real time")
 
 // soakFaults are fault scripts that each take one minute of virtual time and end with everything running again.
 var soakFaults = []string{
@@ -34,28 +34,28 @@ var soakFaults = []string{
 
 // Memory in bytes that a session may retain after the clients' objects are deleted.
 const (
-	forLogs      = 50 << 20 // etcd's 15,000 log entries, program logs and caches, all of which are bounded
-	forTrace     = 64 << 10 // trace growth per minute with a fault
-	forRecording = 1 << 10  // recording growth per request
+	logBytesAllowed          = 50 << 20 // etcd's 15,000 log entries, program logs and caches, all of which are bounded
+	traceBytesPerFault       = 64 << 10 // trace growth per minute with a fault
+	recordingBytesPerRequest = 1 << 10  // recording growth per request
 )
 
 // TestSoak runs five clients at speed 10 while injecting a fault every minute:
 //
 //	go test ./internal/live/serve -run Soak -v -timeout 0 -soak 1h
 func TestSoak(t *testing.T) {
-	if *soak == 0 {
+	if *soakDuration == 0 {
 		t.Skip("only with -soak")
 	}
 	c := simtest.Start(t, simtest.Options{Speed: 10})
 	c.Run("kubectl create deployment web --image nginx:1.28; kubectl create configmap lock")
 	idle, before := runtime.NumGoroutine(), heapInUse()
 	var requests atomic.Int64
-	ctx, stop := context.WithTimeout(t.Context(), *soak)
+	ctx, stop := context.WithTimeout(t.Context(), *soakDuration)
 	defer stop()
 	var lock sync.Mutex
 	var acknowledged []string
 	write := func(ctx context.Context, to *client, name string) {
-		if _, err := to.do(ctx, "POST", configMaps, configMap(name, "")); err == nil {
+		if _, err := to.do(ctx, "POST", configMapsPath, configMap(name, "")); err == nil {
 			lock.Lock()
 			defer lock.Unlock()
 			acknowledged = append(acknowledged, name)
@@ -81,10 +81,10 @@ func TestSoak(t *testing.T) {
 		to.transport.CloseIdleConnections()
 	})
 	repeat("ksim", 200*time.Millisecond, func(ctx context.Context, to *client, i int) {
-		_, _ = to.do(ctx, "PATCH", configMaps+"/lock", fmt.Sprintf(`{"data": {"renewed": "%d"}}`, i))
+		_, _ = to.do(ctx, "PATCH", configMapsPath+"/lock", fmt.Sprintf(`{"data": {"renewed": "%d"}}`, i))
 	})
 	repeat("cp-3", 5*time.Second, func(ctx context.Context, to *client, i int) {
-		_, _ = to.do(ctx, "PATCH", scaleWeb, fmt.Sprintf(`{"spec": {"replicas": %d}}`, 1+i%5))
+		_, _ = to.do(ctx, "PATCH", webScalePath, fmt.Sprintf(`{"spec": {"replicas": %d}}`, 1+i%5))
 	})
 	repeat("ksim", time.Second, func(ctx context.Context, to *client, _ int) {
 		if watch, err := to.open(ctx, "GET", "/api/v1/pods?watch=true", ""); err == nil {
@@ -116,12 +116,12 @@ func TestSoak(t *testing.T) {
 	after := heapInUse()
 	t.Logf("%d faults, %d requests, %d writes acknowledged; %d MB and %d goroutines before, %d MB and %d after", faults,
 		requests.Load(), len(acknowledged), before>>20, idle, after>>20, runtime.NumGoroutine())
-	assert.Less(t, after, before+forLogs+forTrace*int64(faults)+forRecording*requests.Load(), "bytes in use")
+	assert.Less(t, after, before+logBytesAllowed+traceBytesPerFault*int64(faults)+recordingBytesPerRequest*requests.Load(), "bytes in use")
 	stacks := make([]byte, 64<<20)
 	all := string(stacks[:runtime.Stack(stacks, true)])
 	assert.NotContains(t, all, "serve.serveHTTP", "no request is left")
 	assert.NotContains(t, all, "http.(*conn).serve", "no connection is left")
-	assert.NotContains(t, all, "outside.(*Connection).begin", "no call is left in the simulation")
+	assert.NotContains(t, all, "gateway.(*Connection).startCall", "no call is left in the simulation")
 }
 
 func heapInUse() int64 {

@@ -23,20 +23,20 @@ import (
 )
 
 // interactiveProcess is a running real program whose input and output a test controls.
-type dialogue struct {
+type interactiveProcess struct {
 	t       *testing.T
 	command *exec.Cmd
-	keys    io.WriteCloser
-	screen  *bufio.Reader // combined stdout and stderr
+	stdin   io.WriteCloser
+	output  *bufio.Reader // combined stdout and stderr
 }
 
-func converse(t *testing.T, c *simtest.Cluster, args ...string) *dialogue {
+func startInteractive(t *testing.T, c *simtest.Cluster, args ...string) *interactiveProcess {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	d := &dialogue{t: t, command: exec.CommandContext(ctx, args[0], args[1:]...)}
+	d := &interactiveProcess{t: t, command: exec.CommandContext(ctx, args[0], args[1:]...)}
 	d.command.Env = append(os.Environ(), c.Env...)
-	d.keys, _ = d.command.StdinPipe()
+	d.stdin, _ = d.command.StdinPipe()
 	out, _ := d.command.StdoutPipe()
-	d.command.Stderr, d.screen = d.command.Stdout, bufio.NewReader(out)
+	d.command.Stderr, d.output = d.command.Stdout, bufio.NewReader(out)
 	require.NoError(t, d.command.Start())
 	t.Cleanup(func() {
 		cancel()
@@ -46,12 +46,12 @@ func converse(t *testing.T, c *simtest.Cluster, args ...string) *dialogue {
 }
 
 // sendAndExpect writes keys to the program and reads until the output matches pattern. It returns the submatches.
-func (d *dialogue) ask(keys, pattern string) []string {
+func (d *interactiveProcess) sendAndExpect(keys, pattern string) []string {
 	d.t.Helper()
-	_, _ = io.WriteString(d.keys, keys)
+	_, _ = io.WriteString(d.stdin, keys)
 	wanted, text := regexp.MustCompile(pattern), ""
 	for !wanted.MatchString(text) {
-		next, _, err := d.screen.ReadRune()
+		next, _, err := d.output.ReadRune()
 		require.NoError(d.t, err, "%q is not in %q", pattern, text)
 		text += string(next)
 	}
@@ -59,8 +59,8 @@ func (d *dialogue) ask(keys, pattern string) []string {
 }
 
 // exitStatus waits for the program to exit and returns its exit status.
-func (d *dialogue) status() int {
-	_, _ = io.Copy(io.Discard, d.screen)
+func (d *interactiveProcess) exitStatus() int {
+	_, _ = io.Copy(io.Discard, d.output)
 	_ = d.command.Wait()
 	return d.command.ProcessState.ExitCode()
 }
@@ -106,29 +106,29 @@ func TestWatchesLogsAndForwardedPortsOverAPlainWebSocket(t *testing.T) {
 	assert.Equal(t, "EOF", next())
 }
 
-func TestStreamsOfKubectl(t *testing.T) {
-	for _, kubectl := range programs(t, "kubectl") {
+func TestKubectlStreamingCommandsWork(t *testing.T) {
+	for _, kubectl := range findPrograms(t, "kubectl") {
 		for _, webSockets := range []string{"true", "false"} {
 			t.Run(kubectl+",websockets="+webSockets, func(t *testing.T) {
 				c := streamsCluster(t, kubectl)
 				c.Env = append(c.Env, "KUBECTL_REMOTE_COMMAND_WEBSOCKETS="+webSockets,
 					"KUBECTL_PORT_FORWARD_WEBSOCKETS="+webSockets)
-				t.Run("exec", func(t *testing.T) { tryExec(t, c, kubectl) })
-				t.Run("terminal", func(t *testing.T) { tryTerminal(t, c, kubectl) })
-				t.Run("port-forward", func(t *testing.T) { tryPortForward(t, c, kubectl) })
+				t.Run("exec", func(t *testing.T) { checkExec(t, c, kubectl) })
+				t.Run("terminal", func(t *testing.T) { checkTerminal(t, c, kubectl) })
+				t.Run("port-forward", func(t *testing.T) { checkPortForward(t, c, kubectl) })
 			})
 		}
 	}
 }
 
-func tryExec(t *testing.T, c *simtest.Cluster, kubectl string) {
-	d := converse(t, c, kubectl, "exec", "-i", "web", "--", "sh", "-c", "read a; echo got $a; cat >&2; sleep 60; exit 3")
-	d.ask("one\n", "got one\n")
-	d.ask("two\n", "")
-	require.NoError(t, d.keys.Close())
-	d.ask("", "two\n")
-	assert.Equal(t, 3, d.status())
-	converse(t, c, kubectl, "exec", "web", "--", "nope").ask("", `"nope": executable file not found`)
+func checkExec(t *testing.T, c *simtest.Cluster, kubectl string) {
+	d := startInteractive(t, c, kubectl, "exec", "-i", "web", "--", "sh", "-c", "read a; echo got $a; cat >&2; sleep 60; exit 3")
+	d.sendAndExpect("one\n", "got one\n")
+	d.sendAndExpect("two\n", "")
+	require.NoError(t, d.stdin.Close())
+	d.sendAndExpect("", "two\n")
+	assert.Equal(t, 3, d.exitStatus())
+	startInteractive(t, c, kubectl, "exec", "web", "--", "nope").sendAndExpect("", `"nope": executable file not found`)
 
 	data, file := bytes.Repeat([]byte("\x00\xff\r\n."), 40_000), filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.WriteFile(file, data, 0o600))
@@ -138,30 +138,30 @@ func tryExec(t *testing.T, c *simtest.Cluster, kubectl string) {
 	assert.True(t, bytes.Equal(data, back), "the file has changed on its way")
 }
 
-func tryTerminal(t *testing.T, c *simtest.Cluster, kubectl string) {
+func checkTerminal(t *testing.T, c *simtest.Cluster, kubectl string) {
 	if _, err := exec.LookPath("script"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("notice: util-linux's script is not on the PATH, so terminals are not tried")
 	}
-	d := converse(t, c, "script", "-qec", kubectl+" exec -it web -- bash", "/dev/null")
-	d.ask("", "root@web:/# ")
-	d.ask("cd /tmp; echo hx\x7fi\r", "\r\nhi\r\nroot@web:/tmp# ")
-	d.ask("echo $((1+1)); sleep 100000\r", "\r\n2\r\n")
-	d.ask("\x03", `\^C\r\n.*# `)
-	d.ask("echo $?; wc -l\ra\rb\r\x04", `130\r\n(?s:.*)2\r\n.*# `)
-	d.ask("false\r\x04", "exit code 1")
-	assert.Equal(t, 1, d.status())
+	d := startInteractive(t, c, "script", "-qec", kubectl+" exec -it web -- bash", "/dev/null")
+	d.sendAndExpect("", "root@web:/# ")
+	d.sendAndExpect("cd /tmp; echo hx\x7fi\r", "\r\nhi\r\nroot@web:/tmp# ")
+	d.sendAndExpect("echo $((1+1)); sleep 100000\r", "\r\n2\r\n")
+	d.sendAndExpect("\x03", `\^C\r\n.*# `)
+	d.sendAndExpect("echo $?; wc -l\ra\rb\r\x04", `130\r\n(?s:.*)2\r\n.*# `)
+	d.sendAndExpect("false\r\x04", "exit code 1")
+	assert.Equal(t, 1, d.exitStatus())
 
-	d = converse(t, c, "script", "-qec", kubectl+" run -it --restart Never t --image busybox", "/dev/null")
-	d.ask("", "try pressing enter")
-	d.ask("echo I am $HOSTNAME\r", "I am t\r\n/ # ")
-	d.ask("exit 2\r", "terminated")
-	assert.Equal(t, 2, d.status())
+	d = startInteractive(t, c, "script", "-qec", kubectl+" run -it --restart Never t --image busybox", "/dev/null")
+	d.sendAndExpect("", "try pressing enter")
+	d.sendAndExpect("echo I am $HOSTNAME\r", "I am t\r\n/ # ")
+	d.sendAndExpect("exit 2\r", "terminated")
+	assert.Equal(t, 2, d.exitStatus())
 }
 
-func tryPortForward(t *testing.T, c *simtest.Cluster, kubectl string) {
-	forward := func(pod, port string) (*dialogue, string) {
-		d := converse(t, c, kubectl, "port-forward", pod, ":"+port)
-		return d, "http://" + d.ask("", `from (127.0.0.1:\d+) `)[1]
+func checkPortForward(t *testing.T, c *simtest.Cluster, kubectl string) {
+	forward := func(pod, port string) (*interactiveProcess, string) {
+		d := startInteractive(t, c, kubectl, "port-forward", pod, ":"+port)
+		return d, "http://" + d.sendAndExpect("", `from (127.0.0.1:\d+) `)[1]
 	}
 	get := func(url string) string {
 		answer, err := http.Get(url)
@@ -180,37 +180,37 @@ func tryPortForward(t *testing.T, c *simtest.Cluster, kubectl string) {
 	for _, wrong := range [][3]string{{"web", "81", "connection refused"}, {"redis", "6379", "ksim does not run redis"}} {
 		d, url := forward(wrong[0], wrong[1])
 		assert.Equal(t, "no answer", get(url))
-		d.ask("", wrong[2])
+		d.sendAndExpect("", wrong[2])
 	}
 }
 
-func TestStreamsDependOnTheirWay(t *testing.T) {
-	kubectl := programs(t, "kubectl")[0]
+func TestStreamsDependOnKubeletButNotEtcd(t *testing.T) {
+	kubectl := findPrograms(t, "kubectl")[0]
 	c := streamsCluster(t, kubectl)
 	c.Run("wait 3s")
 	assert.Equal(t, 2, strings.Count(run(t, c, kubectl, "logs", "tick", "--tail", "2"), "tick "))
 	assert.Contains(t, run(t, c, kubectl, "get", "--raw", "/api/v1/namespaces/default/pods/web:80/proxy/"), "nginx")
-	open := func() (log, shell *dialogue) {
-		log, shell = converse(t, c, kubectl, "logs", "-f", "tick"), converse(t, c, kubectl, "exec", "-i", "web", "--", "sh")
-		log.ask("", "tick 1\n")
-		shell.ask("echo here\n", "here\n")
+	open := func() (log, shell *interactiveProcess) {
+		log, shell = startInteractive(t, c, kubectl, "logs", "-f", "tick"), startInteractive(t, c, kubectl, "exec", "-i", "web", "--", "sh")
+		log.sendAndExpect("", "tick 1\n")
+		shell.sendAndExpect("echo here\n", "here\n")
 		return log, shell
 	}
 
 	log, shell := open()
 	c.Run("fault pause etcd@cp-1 --for 6s; wait 5s") // open streams do not depend on etcd
-	shell.ask("echo still here\n", "still here\n")
+	shell.sendAndExpect("echo still here\n", "still here\n")
 	c.Run("ssh worker-1 systemctl restart kubelet; wait 30s")
-	log.ask("", "tick 8\n")
-	assert.NotZero(t, log.status())
-	assert.NotZero(t, shell.status())
+	log.sendAndExpect("", "tick 8\n")
+	assert.NotZero(t, log.exitStatus())
+	assert.NotZero(t, shell.exitStatus())
 
 	c.Run("fault crash worker-1")
-	converse(t, c, kubectl, "exec", "web", "--", "true").ask("", "error dialing backend")
+	startInteractive(t, c, kubectl, "exec", "web", "--", "true").sendAndExpect("", "error dialing backend")
 }
 
 func TestImpersonationNamesAUID(t *testing.T) {
-	kubectl := programs(t, "kubectl")[0]
+	kubectl := findPrograms(t, "kubectl")[0]
 	out := run(t, streamsCluster(t, kubectl), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")
 	assert.Regexp(t, `Username +ann\nUID +7\n`, out)
 }

@@ -14,28 +14,30 @@ import (
 // scenario's steps, and the precomputed future is kept for a while; see forecast.
 func (s *Session) Receive(m *gateway.Message) {
 	m.At = max(s.Now(), time.Nanosecond)
-	s.perform(Act{At: m.At, Client: m}, nil)
+	s.perform(Action{At: m.At, Client: m}, nil)
 }
 
 // receive applies an action that came from a real client.
-func (r *Run) receive(a Act) {
-	r.reach(a.At)
-	r.Acts, r.seen = append(r.Acts, a), nil
+func (r *InteractiveRun) receive(a Action) {
+	r.advanceToInput(a.At)
+	r.Actions, r.cachedReport = append(r.Actions, a), nil
 	r.run.Receive(a.Client)
-	r.Advance(a.At, never)
+	r.Advance(a.At, neverStop)
 }
 
 // Clients returns the real clients that are connected to the run.
-func (r *Run) Clients() *gateway.Clients { return r.run.Clients() }
+func (r *InteractiveRun) Clients() *gateway.Clients { return r.run.Clients() }
 
 // Received returns all messages from real clients so far. The caller must not modify the slice.
-func (r *Run) Received() []*gateway.Message { return r.run.Received() }
+func (r *InteractiveRun) Received() []*gateway.Message { return r.run.Received() }
 
 // Refuses reports whether a connection from a real client to the simulated address would currently be refused.
-func (r *Run) Refuses(address string) bool { return r.run.Cluster.Machine(spec.Admin).Refuses(address) }
+func (r *InteractiveRun) Refuses(address string) bool {
+	return r.run.Cluster.Machine(spec.Admin).DialWouldBeRefused(address)
+}
 
 // SameAddress reports whether two addresses or URLs name the same port of the same machine.
-func (r *Run) SameAddress(a, b string) bool {
+func (r *InteractiveRun) SameAddress(a, b string) bool {
 	hostA, portA, errA := hardware.SplitAddress(a)
 	hostB, portB, errB := hardware.SplitAddress(b)
 	m := r.run.Cluster.Machine(hostA)
@@ -43,27 +45,29 @@ func (r *Run) SameAddress(a, b string) bool {
 }
 
 // TimeToNextEvent returns the virtual time until the next event, or an hour if none is scheduled.
-func (r *Run) Rest() time.Duration {
+func (r *InteractiveRun) TimeToNextEvent() time.Duration {
 	if at, more := r.run.NextAt(); more {
-		return r.passed() + at - r.Now()
+		return r.phaseOffset() + at - r.Now()
 	}
 	return time.Hour
 }
 
 // StartedSteps returns the steps and typed commands that have started, omitting the first known entries.
-func (r *Run) Begun(known int) []runner.StepResult { return r.run.Begun(known) }
+func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
+	return r.run.StartedSteps(known)
+}
 
 // TypeAlongsideSteps is like Type, but lets the scenario's steps continue.
-func (s *Session) TypeBeside(command string) {
-	if s.Type(command); len(s.LeftBehind()) > 0 {
-		s.Follow()
+func (s *Session) TypeAlongsideSteps(command string) {
+	if s.Type(command); len(s.SuspendedSteps()) > 0 {
+		s.ToggleSteps()
 	}
 }
 
 // RunToEnd runs the rest of the scenario and checks its steps and, with Options.CheckExpectations, its expectations.
 // Afterward, the session can only be closed.
-func (s *Session) Conclude() *runner.Result {
-	result, err := s.run.Conclude(s.Scenario.Duration)
+func (s *Session) RunToEnd() *runner.Result {
+	result, err := s.run.RunToEnd(s.Scenario.Duration)
 	must(err)
 	return result
 }
@@ -72,38 +76,40 @@ func (s *Session) Conclude() *runner.Result {
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast
 // for a few seconds, unless a client starts a write.
 type forecast struct {
-	made    time.Duration // the time at which the future run was started
-	changes int           // the number of writes that real clients had started by then
-	before  *story.Run    // the previous forecast, used until the next one is ready; nil if there is none
+	startedAt    time.Duration    // the time at which the future run was started
+	clientWrites int              // the number of writes that real clients had started by then
+	previous     *story.RunRecord // the previous forecast, used until the next one is ready; nil if there is none
 }
 
 // futureIsExact reports whether the future run includes every action so far, including those of real clients.
-func (s *Session) exact() bool { return s.future != nil && len(s.future.Acts) == len(s.Acts) }
+func (s *Session) futureIsExact() bool {
+	return s.future != nil && len(s.future.Actions) == len(s.Actions)
+}
 
 // dropStaleForecast discards the forecast if it is out of date.
-func (s *Session) renew() {
+func (s *Session) dropStaleForecast() {
 	const recent = 10 * time.Second // A heuristic: five Lease renewals.
 	switch {
-	case s.future == nil || s.exact():
-	case s.foresaw.changes != len(s.Clients().Changes):
-		s.drop()
-	case s.work == nil && s.Now()-s.foresaw.made > recent:
+	case s.future == nil || s.futureIsExact():
+	case s.forecastState.clientWrites != len(s.Clients().Changes):
+		s.invalidateFuture()
+	case s.resumeWork == nil && s.Now()-s.forecastState.startedAt > recent:
 		s.future.close()
-		s.future, s.foresaw.before = nil, s.future.seen
+		s.future, s.forecastState.previous = nil, s.future.cachedReport
 	}
 }
 
 // Forecast returns the future as simulated a few seconds ago, if real clients have sent requests since then. It returns
 // nil if Report already contains everything that is known.
-func (s *Session) Forecast() *story.Run {
+func (s *Session) Forecast() *story.RunRecord {
 	switch {
-	case s.Ahead() == 0:
-		return s.foresaw.before
-	case !s.exact():
-		return s.future.seen
+	case s.Lookahead() == 0:
+		return s.forecastState.previous
+	case !s.futureIsExact():
+		return s.future.cachedReport
 	}
 	return nil
 }
 
 // Digest returns the digest of the run's trace so far. Replaying a saved session produces the same digest.
-func (r *Run) Digest() string { return r.run.Kernel.Trace().Digest() }
+func (r *InteractiveRun) Digest() string { return r.run.Kernel.Trace().Digest() }

@@ -21,66 +21,66 @@ import (
 
 // The possible effects of a command, judged from its text alone. Lower values are more invasive.
 const (
-	acts    = iota // the command may change something
-	watches        // the command prints the current state and streams changes until it is interrupted
-	reads          // the command only prints the current state
+	effectMutate = iota // the command may change something
+	effectWatch         // the command prints the current state and streams changes until it is interrupted
+	effectRead          // the command only prints the current state
 )
 
 // IsReadOnly reports whether a command only prints the current state, as kubectl get does. It returns false for
 // commands that ksim does not know to be harmless, and for anything that writes a file.
-func Reads(command string) bool { return doing(command) == reads }
+func IsReadOnly(command string) bool { return scriptEffect(command) == effectRead }
 
 // IsWatch reports whether a command streams changes without modifying anything, as kubectl get -w does.
-func Watches(command string) bool { return doing(command) == watches }
+func IsWatch(command string) bool { return scriptEffect(command) == effectWatch }
 
 //go:embed programs.yaml
-var programsText []byte
+var programsYAML []byte
 
 // effectPatterns returns one command pattern per effect, indexed by effect. The first pattern that matches wins.
-var programs = sync.OnceValue(func() []*regexp.Regexp {
+var effectPatterns = sync.OnceValue(func() []*regexp.Regexp {
 	var lists struct{ Acts, Watches, Reads []string }
-	must(yaml.UnmarshalStrict(programsText, &lists))
+	must(yaml.UnmarshalStrict(programsYAML, &lists))
 	one := func(of []string) *regexp.Regexp { return regexp.MustCompile("(?s)^(" + strings.Join(of, "|") + ")") }
-	return []*regexp.Regexp{acts: one(lists.Acts), watches: one(lists.Watches), reads: one(lists.Reads)}
+	return []*regexp.Regexp{effectMutate: one(lists.Acts), effectWatch: one(lists.Watches), effectRead: one(lists.Reads)}
 })
 
 // flagsWithValue lists the flags that can precede a subcommand and take their value as a separate argument.
-var valued = []string{"-n", "--namespace", "--context", "--kubeconfig", "-s", "--server", "--endpoints", "--cacert",
+var flagsWithValue = []string{"-n", "--namespace", "--context", "--kubeconfig", "-s", "--server", "--endpoints", "--cacert",
 	"--cert", "--key", "-w", "--write-out"}
 
 // scriptEffect parses a shell script and returns the most invasive effect of any command in it.
-func doing(script string) int {
+func scriptEffect(script string) int {
 	file, err := bash.Parse(script, nil)
 	if err != nil || len(file.Stmts) == 0 {
-		return acts
+		return effectMutate
 	}
-	worst := reads
+	worst := effectRead
 	syntax.Walk(file, func(node syntax.Node) bool {
 		switch n := node.(type) {
 		case *syntax.Stmt:
-			if n.Background || n.Cmd == nil || slices.ContainsFunc(n.Redirs, writes) {
-				worst = acts
+			if n.Background || n.Cmd == nil || slices.ContainsFunc(n.Redirs, redirectWritesFile) {
+				worst = effectMutate
 			}
 		case *syntax.CallExpr:
-			worst = min(worst, calls(n))
+			worst = min(worst, callEffect(n))
 		case *syntax.WhileClause, *syntax.FuncDecl, *syntax.DeclClause, *syntax.LetClause, *syntax.ArithmCmd,
 			*syntax.CoprocClause, *syntax.ProcSubst:
-			worst = acts
+			worst = effectMutate
 		}
-		return worst != acts
+		return worst != effectMutate
 	})
 	return worst
 }
 
 // redirectWritesFile reports whether a redirection may modify a file.
-func writes(r *syntax.Redirect) bool {
-	to, _ := literal(r.Word)
+func redirectWritesFile(r *syntax.Redirect) bool {
+	to, _ := literalValue(r.Word)
 	return r.Op != syntax.RdrIn && r.Op != syntax.DplOut && to != "/dev/null"
 }
 
 // literalValue returns a shell word with its quotes removed. known is false if the value depends on expansion at run
 // time.
-func literal(word *syntax.Word) (plain string, known bool) {
+func literalValue(word *syntax.Word) (plain string, known bool) {
 	plain, err := expand.Literal(&expand.Config{NoUnset: true, ProcSubst: func(*syntax.ProcSubst) (string, error) {
 		return "", errors.ErrUnsupported
 	}}, word)
@@ -88,26 +88,26 @@ func literal(word *syntax.Word) (plain string, known bool) {
 }
 
 // callEffect returns the effect of one simple command, judged from its program and arguments.
-func calls(call *syntax.CallExpr) int {
+func callEffect(call *syntax.CallExpr) int {
 	var words []string
-	all := true // whether all arguments are literals
+	allLiteral := true // whether all arguments are literals
 	for _, arg := range call.Args {
-		word, known := literal(arg)
-		all = all && known
+		word, known := literalValue(arg)
+		allLiteral = allLiteral && known
 		words = append(words, word)
 	}
 	if len(words) > 0 && words[0] == "sudo" {
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return acts // the statement only assigns a variable
+		return effectMutate // the statement only assigns a variable
 	}
 	name, args := words[0], words[1:]
 	switch {
-	case name == "ssh" && all && len(args) > 1 && !strings.HasPrefix(args[0], "-"):
-		return doing(strings.Join(args[1:], " "))
-	case name == "watch" && all && doing(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == reads:
-		return watches
+	case name == "ssh" && allLiteral && len(args) > 1 && !strings.HasPrefix(args[0], "-"):
+		return scriptEffect(strings.Join(args[1:], " "))
+	case name == "watch" && allLiteral && scriptEffect(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == effectRead:
+		return effectWatch
 	case name == "k":
 		name = "kubectl"
 	}
@@ -115,12 +115,12 @@ func calls(call *syntax.CallExpr) int {
 	for i, arg := range args {
 		if strings.HasPrefix(arg, "-") {
 			flags += " " + arg
-		} else if i == 0 || !slices.Contains(valued, args[i-1]) {
+		} else if i == 0 || !slices.Contains(flagsWithValue, args[i-1]) {
 			name += " " + arg
 		}
 	}
 	fits := func(p *regexp.Regexp) bool { return p.MatchString(name + flags) }
-	return max(slices.IndexFunc(programs(), fits), acts) // an unrecognized command may change something
+	return max(slices.IndexFunc(effectPatterns(), fits), effectMutate) // an unrecognized command may change something
 }
 
 // Editor lets the user edit text in a file with the given name, and returns the result. program is the editor that the
@@ -129,15 +129,15 @@ type Editor func(program, name, text string) (string, error)
 
 // editorCommand describes a kind of command that opens an editor. Its strings can refer to submatches of the pattern as
 // $1, $2 and so on.
-type editing struct {
-	command       *regexp.Regexp
-	program, file string
-	reads, writes string // non-interactive equivalents: one prints the text, the other writes it from a here-document
+type editorCommand struct {
+	pattern                   *regexp.Regexp
+	program, file             string
+	readCommand, writeCommand string // non-interactive equivalents: one prints the text, the other writes it from a here-document
 }
 
 // editorCommands lists the commands that open an editor: one for API objects, and one for files, which may be on
 // another machine.
-var editors = []editing{
+var editorCommands = []editorCommand{
 	{regexp.MustCompile(`^(?:KUBE_EDITOR=['"]?(\w+)['"]? +)?((?:kubectl|k) +edit [^|&;<>]+)$`),
 		"$1", "kubectl-edit.yaml", "KUBE_EDITOR=cat $2", "KUBE_EDITOR='cat >' $2"},
 	{regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
@@ -146,20 +146,20 @@ var editors = []editing{
 
 // ResolveEdit opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
 // be replayed. Other commands are returned unchanged. If there is nothing to run, typed is "" and message explains why.
-func (s *Session) Edited(at time.Duration, command string, edit Editor) (typed, said string) {
+func (s *Session) ResolveEdit(at time.Duration, command string, edit Editor) (typed, message string) {
 	line := strings.TrimSpace(command)
-	i := slices.IndexFunc(editors, func(e editing) bool { return e.command.MatchString(line) })
+	i := slices.IndexFunc(editorCommands, func(e editorCommand) bool { return e.pattern.MatchString(line) })
 	if i < 0 || edit == nil {
 		return command, ""
 	}
-	e := editors[i]
-	part := func(of string) string { return e.command.ReplaceAllString(line, of) }
+	e := editorCommands[i]
+	part := func(of string) string { return e.pattern.ReplaceAllString(line, of) }
 	program := cmp.Or(part(e.program), s.Shell().Variable("KUBE_EDITOR"), s.Shell().Variable("EDITOR"))
 	if program != "" && !slices.Contains([]string{"vi", "vim", "nano"}, program) { // a non-interactive editor, such as sed
 		return command, ""
 	}
 	var out, errs strings.Builder
-	status := s.look(at, part(e.reads), &shell.Live{Stdout: &out, Stderr: &errs})
+	status := s.runInCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
 	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") { // a missing file is not an error: the editor creates it
 		return "", strings.TrimSpace(errs.String())
 	}
@@ -177,5 +177,5 @@ func (s *Session) Edited(at time.Duration, command string, edit Editor) (typed, 
 	for strings.Contains("\n"+after, "\n"+end+"\n") {
 		end += "F"
 	}
-	return fmt.Sprintf("%s <<'%s'\n%s%s", part(e.writes), end, after, end), ""
+	return fmt.Sprintf("%s <<'%s'\n%s%s", part(e.writeCommand), end, after, end), ""
 }

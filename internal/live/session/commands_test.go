@@ -8,21 +8,21 @@ import (
 
 // Read-only commands do not start a new branch. Any command that may change something does, even when it is nested in a
 // script.
-func TestWhatOnlyReads(t *testing.T) {
+func TestCommandsAreClassifiedByEffect(t *testing.T) {
 	for _, command := range []string{
 		"k get pods -A -owide", "kubectl -n kube-system logs etcd-cp-1 --tail 5", "kubectl get -f web.yaml",
 		"kubectl get po | grep web | wc -l", "ssh worker-1 journalctl -u kubelet -n 20", "sudo systemctl status kubelet",
 		"kubectl logs $(kubectl get pod -o name | head -1) 2>/dev/null", `ssh cp-1 "cat /etc/hosts; ls -l | tail -2"`,
 		"ETCDCTL_API=3 etcdctl --endpoints https://cp-1:2379 endpoint status -w table", "kubectl config view",
 	} {
-		assert.Equal(t, reads, doing(command), command)
+		assert.Equal(t, effectRead, scriptEffect(command), command)
 	}
 	for _, command := range []string{
 		"kubectl get pods -w", "kubectl get pods -A --watch | grep web", "kubectl logs -f web",
 		"ssh cp-1 journalctl -fu etcd", "tail -f /var/log/syslog", "watch -n 1 kubectl get pods",
 		"journalctl -f", "kubectl get --watch pods",
 	} {
-		assert.Equal(t, watches, doing(command), command)
+		assert.Equal(t, effectWatch, scriptEffect(command), command)
 	}
 	for _, command := range []string{
 		"", "kubectl delete pod web", "kubectl get pods > pods.txt", "kubectl get pods | xargs kubectl delete pod",
@@ -34,6 +34,6 @@ func TestWhatOnlyReads(t *testing.T) {
 		"fault heal", "kubectl get pods -w; kubectl delete pod web", "find / -delete",
 		"ip link set eth0 down", "if true", "watch rm f",
 	} {
-		assert.Equal(t, acts, doing(command), command)
+		assert.Equal(t, effectMutate, scriptEffect(command), command)
 	}
 }

@@ -13,120 +13,120 @@ import (
 // horizons are the successive distances to which the future is simulated. A failed node becomes NotReady within the
 // first minute, and its pods are replaced within seven. Whatever has not recovered after thirty minutes needs manual
 // repair.
-var horizons = []time.Duration{time.Minute, 7 * time.Minute, FarSighted + time.Minute, 30 * time.Minute}
+var horizons = []time.Duration{time.Minute, 7 * time.Minute, MinLookahead + time.Minute, 30 * time.Minute}
 
 // MinLookahead is how far the future must be known before the NEXT panel lists the problems that remain at its end. A
 // heuristic: half of the longest horizon, so that these lines appear early and stay while time passes.
-const FarSighted = 15 * time.Minute
+const MinLookahead = 15 * time.Minute
 
 // Prepare does background work while the user is idle: it simulates the future and readies a spare run for an action at
 // the given time. It calls shouldStop about every thousand events, pauses if that returns true, and resumes there on
 // the next call. It returns true if no work is left. Any user action invalidates the future.
-func (s *Session) Prepare(at time.Duration, enough func() bool) (done bool) {
-	s.renew()
-	if s.work == nil {
-		if s.prepared(at) {
+func (s *Session) Prepare(at time.Duration, shouldStop func() bool) (done bool) {
+	s.dropStaleForecast()
+	if s.resumeWork == nil {
+		if s.isPrepared(at) {
 			return true
 		}
-		s.work, s.end = iter.Pull(func(yield func(bool) bool) {
+		s.resumeWork, s.cancelWork = iter.Pull(func(yield func(bool) bool) {
 			defer func() {
 				if r := recover(); r != nil && r != runner.ErrInterrupted { // ErrInterrupted only means that the work was canceled
 					panic(r)
 				}
 			}()
-			s.rest = func() bool { return yield(true) }
+			s.yieldWork = func() bool { return yield(true) }
 			s.prepare(at)
 		})
 	}
-	s.enough = enough
-	_, more := s.work()
-	if s.enough = nil; !more {
-		s.work = nil
+	s.shouldYield = shouldStop
+	_, more := s.resumeWork()
+	if s.shouldYield = nil; !more {
+		s.resumeWork = nil
 	}
-	return !more && s.prepared(at)
+	return !more && s.isPrepared(at)
 }
 
 // isPrepared reports whether the future is known far enough ahead, the spare run is close to the given time, and the
 // advice is current.
-func (s *Session) prepared(at time.Duration) bool {
-	return s.Ahead() >= s.most()*2/3 && // two thirds is enough, so that the future is not extended constantly
-		s.ready(at) && s.timely()
+func (s *Session) isPrepared(at time.Duration) bool {
+	return s.Lookahead() >= s.maxLookahead()*2/3 && // two thirds is enough, so that the future is not extended constantly
+		s.spareIsReady(at) && s.adviceIsCurrent()
 }
 
 // maxLookahead returns how far ahead the future may be simulated. In a drill, the limit is the closing of the prompt,
 // because what follows is hidden.
-func (s *Session) most() time.Duration {
+func (s *Session) maxLookahead() time.Duration {
 	most := horizons[len(horizons)-1]
-	if s.large() {
+	if s.isLargeCluster() {
 		most = horizons[1]
 	}
 	if s.Drill != nil && s.Drill.Over && s.Scenario.Sealed() {
 		return 0 // a sealed drill shows nothing after "done"
 	}
-	if s.Drill.open() {
-		most = min(max(s.Drill.Played.Limit()-s.Now()-time.Second, 0), most)
+	if s.Drill.isOpen() {
+		most = min(max(s.Drill.Played.TimeLimit()-s.Now()-time.Second, 0), most)
 	}
 	return most
 }
 
 // isLargeCluster reports whether simulating half an hour of the cluster would take seconds and a lot of memory. For
 // such clusters, the lookahead is shorter and no repairs are tried.
-func (s *Session) large() bool {
+func (s *Session) isLargeCluster() bool {
 	const many = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
 	return len(s.Scenario.Spec.Workers) > many
 }
 
 func (s *Session) prepare(at time.Duration) {
 	if s.future == nil {
-		s.foresaw.made, s.foresaw.changes = s.Now(), len(s.Clients().Changes)
-		s.future = s.take(s.Acts, s.Now())
+		s.forecastState.startedAt, s.forecastState.clientWrites = s.Now(), len(s.Clients().Changes)
+		s.future = s.runAt(s.Actions, s.Now())
 	}
 	for _, ahead := range horizons {
-		if ahead = min(ahead, s.most()); s.Ahead() >= ahead {
+		if ahead = min(ahead, s.maxLookahead()); s.Lookahead() >= ahead {
 			continue
 		}
-		s.future.Advance(s.Now()+ahead, never)
+		s.future.Advance(s.Now()+ahead, neverStop)
 		s.future.Report()
 	}
-	if !s.ready(at) {
-		spare := s.take(s.Acts, at)
+	if !s.spareIsReady(at) {
+		spare := s.runAt(s.Actions, at)
 		s.spare.close()
 		s.spare = spare
 	}
-	if !s.timely() {
-		s.advise()
+	if !s.adviceIsCurrent() {
+		s.computeAdvice()
 	}
 }
 
 // spareIsReady reports whether the spare run is less than a minute before the given time.
-func (s *Session) ready(at time.Duration) bool {
-	return s.spare.leadsTo(s.Acts, at) && at-s.spare.Now() < time.Minute
+func (s *Session) spareIsReady(at time.Duration) bool {
+	return s.spare.canReach(s.Actions, at) && at-s.spare.Now() < time.Minute
 }
 
 // Lookahead returns how far beyond the current time the future has been simulated.
-func (s *Session) Ahead() time.Duration {
-	if s.future == nil || s.future.seen == nil {
+func (s *Session) Lookahead() time.Duration {
+	if s.future == nil || s.future.cachedReport == nil {
 		return 0
 	}
-	return max(s.future.seen.Duration-s.Now(), 0)
+	return max(s.future.cachedReport.Duration-s.Now(), 0)
 }
 
 // Report describes the run up to the current time, and beyond it as far as the future is known.
-func (s *Session) Report() *story.Run {
-	if s.Ahead() > 0 && s.exact() {
-		return s.future.seen
+func (s *Session) Report() *story.RunRecord {
+	if s.Lookahead() > 0 && s.futureIsExact() {
+		return s.future.cachedReport
 	}
-	return s.Run.Report()
+	return s.InteractiveRun.Report()
 }
 
 // invalidateFuture discards the precomputed future, the advice and the redo stack. It is called when the user acts.
-func (s *Session) drop() {
-	if s.work != nil {
-		s.end()
-		s.work = nil
+func (s *Session) invalidateFuture() {
+	if s.resumeWork != nil {
+		s.cancelWork()
+		s.resumeWork = nil
 	}
 	s.future.close()
-	s.Advice, s.advised, s.future, s.undone, s.foresaw = nil, -1, nil, nil, forecast{}
+	s.Advice, s.advisedAt, s.future, s.undone, s.forecastState = nil, -1, nil, nil, forecast{}
 }
 
 // Advice is the repair that restored the cluster fastest in trial runs.
@@ -144,29 +144,29 @@ type trial struct {
 
 // adviceIsCurrent reports whether the advice applies to the current time. The same command can have a different result
 // a second later, so older advice is kept only while the clock is running and no new event has been reported.
-func (s *Session) timely() bool {
+func (s *Session) adviceIsCurrent() bool {
 	const recent = 5 * time.Second // A heuristic: avoids repeating the trials constantly while the clock runs.
-	if s.advised < 0 || s.Now()-s.advised >= recent || !s.Running && s.Now() != s.advised {
+	if s.advisedAt < 0 || s.Now()-s.advisedAt >= recent || !s.Running && s.Now() != s.advisedAt {
 		return false
 	}
-	run := s.Run.Report()
-	return len(run.Trace) == 0 || run.Trace[len(run.Trace)-1].T <= run.Start.Add(s.advised)
+	run := s.InteractiveRun.Report()
+	return len(run.Trace) == 0 || run.Trace[len(run.Trace)-1].T <= run.Start.Add(s.advisedAt)
 }
 
 // computeAdvice tries each candidate repair in its own run and keeps the best one. It gives no advice in a drill.
-func (s *Session) advise() {
-	s.advised, s.Advice = s.Now(), nil
-	if s.Drill != nil || s.large() || s.future == nil || s.future.seen == nil {
+func (s *Session) computeAdvice() {
+	s.advisedAt, s.Advice = s.Now(), nil
+	if s.Drill != nil || s.isLargeCluster() || s.future == nil || s.future.cachedReport == nil {
 		return
 	}
 	now, most := s.Now(), horizons[1]
-	without := &trial{Recovery: story.Recovered(s.future.seen)}
-	if without.All <= now || len(story.Recovered(s.Run.Report()).Left) == 0 {
+	without := &trial{Recovery: story.MeasureRecovery(s.future.cachedReport)}
+	if without.All <= now || len(story.MeasureRecovery(s.InteractiveRun.Report()).Unresolved) == 0 {
 		return
 	}
-	best, least := without, s.begins()
-	for _, repair := range s.Run.repairs() {
-		t := s.try(repair, now, max(least, now), max(most, least-now))
+	best, least := without, s.minTrialEnd()
+	for _, repair := range s.InteractiveRun.repairs() {
+		t := s.tryRepair(repair, now, max(least, now), max(most, least-now))
 		if slices.Compare(t.rank(), best.rank()) >= 0 {
 			continue
 		}
@@ -179,10 +179,10 @@ func (s *Session) advise() {
 
 // minTrialEnd returns the earliest time at which a trial may declare success: shortly after requests start to fail
 // without a repair.
-func (s *Session) begins() (last time.Duration) {
+func (s *Session) minTrialEnd() (last time.Duration) {
 	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
-	for _, t := range s.future.seen.Traffic {
-		for _, spell := range t.Spells {
+	for _, t := range s.future.cachedReport.Traffic {
+		for _, spell := range t.Outages {
 			last = max(last, min(spell.From, s.Now()+horizons[1])+late)
 		}
 	}
@@ -191,18 +191,18 @@ func (s *Session) begins() (last time.Duration) {
 
 // tryRepair runs a repair in a new run that starts at now. The trial lasts at least until minEnd and stops once the
 // cluster has recovered, or after maxDuration.
-func (s *Session) try(repair Repair, now, least, most time.Duration) *trial {
-	r := s.play(nil, s.Acts, now)
+func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duration) *trial {
+	r := s.replay(nil, s.Actions, now)
 	defer r.close()
-	r.types(repair.Command)
+	r.typeCommand(repair.Command)
 	const step = 20 * time.Second // A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
-	for to := max(now+step, least); ; to += step {
-		r.Advance(min(to, now+most), never)
+	for to := max(now+step, minEnd); ; to += step {
+		r.Advance(min(to, now+maxDuration), neverStop)
 		seen := r.Report()
-		t := &trial{repair, story.Recovered(seen)}
+		t := &trial{repair, story.MeasureRecovery(seen)}
 		runs := func(s runner.StepResult) bool { return s.Ended == 0 } // a script that is still running may move on to the next machine
 		well := t.All != story.Never && !slices.ContainsFunc(seen.Steps, runs)
-		if well || to >= now+most {
+		if well || to >= now+maxDuration {
 			if !well {
 				t.All = story.Never
 			}
@@ -225,7 +225,7 @@ func (t *trial) rank() []int {
 	}
 	return []int{
 		usersNeverRecover,
-		len(t.Left),
+		len(t.Unresolved),
 		int(t.Users / resolution),
 		int(t.Applications/resolution) + int(t.cost)*int(costPenalty/resolution),
 		int(t.All / resolution),
@@ -249,4 +249,6 @@ func (t *trial) advice(without *trial, now time.Duration) (a *Advice) {
 }
 
 // NamespaceFlag returns kubectl's -n flag for a namespace with a leading space, or "" for the default namespace.
-func In(namespace string) string { return strings.TrimSuffix(" -n "+namespace, " -n default") }
+func NamespaceFlag(namespace string) string {
+	return strings.TrimSuffix(" -n "+namespace, " -n default")
+}

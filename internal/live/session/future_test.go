@@ -10,7 +10,7 @@ import (
 )
 
 // Advice is recomputed after a new event: here, a node becomes NotReady between the two checks.
-func TestAdviceIsForThePresent(t *testing.T) {
+func TestAdviceIsRecomputedAfterNewEvents(t *testing.T) {
 	source, err := scenario.Builtin("node-failure")
 	require.NoError(t, err)
 	scenario, err := scenario.Parse(source)
@@ -19,22 +19,22 @@ func TestAdviceIsForThePresent(t *testing.T) {
 	require.NoError(t, err)
 	defer s.Close()
 	s.Running = true
-	ahead := s.play(nil, nil, 0)
+	ahead := s.replay(nil, nil, 0)
 	defer ahead.close()
-	lost, err := ahead.Ask(`nodes["worker-1"].ready == "Unknown"`)
+	lost, err := ahead.CompileCondition(`nodes["worker-1"].ready == "Unknown"`)
 	require.NoError(t, err)
 	ahead.Advance(5*time.Minute, lost)
 	for _, at := range []time.Duration{ahead.Now() - time.Second, ahead.Now() + time.Second} {
 		s.Advance(at, func() bool { return false })
-		for !s.Prepare(at, never) {
+		for !s.Prepare(at, neverStop) {
 			continue
 		}
 		require.NotNil(t, s.Advice)
-		require.Equal(t, at, s.advised)
+		require.Equal(t, at, s.advisedAt)
 	}
 
-	s.Advance(s.Now()+time.Millisecond, never)
-	require.True(t, s.timely(), "while the clock runs")
+	s.Advance(s.Now()+time.Millisecond, neverStop)
+	require.True(t, s.adviceIsCurrent(), "while the clock runs")
 	s.Running = false
-	require.False(t, s.timely(), "when it has stopped")
+	require.False(t, s.adviceIsCurrent(), "when it has stopped")
 }

@@ -27,9 +27,9 @@ import (
 // Question is a quiz question that is shown to the learner before a scenario step.
 type Question struct {
 	*scenario.Question
-	At      time.Duration // when the question is asked: just before its step
-	Shown   time.Duration // the time at which the run reveals the answer
-	Run     *story.Run    // a complete run of the scenario, from which the answer is taken
+	At      time.Duration    // when the question is asked: just before its step
+	Shown   time.Duration    // the time at which the run reveals the answer
+	Run     *story.RunRecord // a complete run of the scenario, from which the answer is taken
 	Correct runner.Answer
 	Answer  learn.Answer // the learner's answer and whether it was correct
 }
@@ -37,19 +37,19 @@ type Question struct {
 // Questions returns the scenario's questions that come after the session's start time, in order. It returns none in a
 // drill, whose steps are hidden. unanswerable has an error for each question that the run does not answer with this
 // seed and these parameters.
-func (s *Session) Questions() (all []Question, unfit []error) {
+func (s *Session) Questions() (all []Question, unanswerable []error) {
 	if len(s.Scenario.Questions) == 0 || s.Drill != nil {
 		return nil, nil
 	}
-	whole, err := story.Play(s.Scenario, s.options.Seed, runner.Options{Quiet: true, AllEvents: true, Causes: true})
+	whole, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true, AllEvents: true, TraceCauses: true})
 	must(err)
-	whole.Clean()
-	all, unfit = QuestionsOf(s.Scenario, whole)
-	return slices.DeleteFunc(all, func(q Question) bool { return q.At < s.options.At }), unfit
+	whole.Sanitize()
+	all, unanswerable = QuestionsOf(s.Scenario, whole)
+	return slices.DeleteFunc(all, func(q Question) bool { return q.At < s.options.At }), unanswerable
 }
 
 // QuestionsOf returns a scenario's questions, with the answers taken from a complete run of it.
-func QuestionsOf(s *scenario.Scenario, whole *story.Run) (all []Question, unfit []error) {
+func QuestionsOf(s *scenario.Scenario, whole *story.RunRecord) (all []Question, unanswerable []error) {
 	list := learn.Questions(s)
 	for i := range list {
 		q := &list[i]
@@ -59,7 +59,7 @@ func QuestionsOf(s *scenario.Scenario, whole *story.Run) (all []Question, unfit 
 			err = fmt.Errorf("its step %q does not run", q.Before)
 		}
 		if err != nil {
-			unfit = append(unfit, fmt.Errorf("this run does not show the answer to %q: %w", q.Ask, err))
+			unanswerable = append(unanswerable, fmt.Errorf("this run does not show the answer to %q: %w", q.Ask, err))
 			continue
 		}
 		at := time.Duration(whole.Result.Steps[step].T)
@@ -74,11 +74,11 @@ func QuestionsOf(s *scenario.Scenario, whole *story.Run) (all []Question, unfit 
 		asked.Shown = min(asked.Shown, whole.Duration)
 		all = append(all, asked)
 	}
-	return all, unfit
+	return all, unanswerable
 }
 
 // AnswerHint returns Markdown that tells the learner how to answer: the numbered choices, or the format for a time.
-func (q *Question) Allowed() string {
+func (q *Question) AnswerHint() string {
 	if len(q.Choices) == 0 {
 		return "Answer with a time, such as 50s or 2m30s."
 	}
@@ -105,36 +105,36 @@ func (q *Question) Verdict() string {
 
 // Explain writes the reason for the correct answer and the chain of causes that led to it in this run.
 func (q *Question) Explain(w io.Writer, style story.Style) {
-	story.Markdown(w, style, q.Because)
+	story.WriteMarkdown(w, style, q.Because)
 	shown := q.Correct.Shown
 	if shown == nil {
 		return
 	}
-	story.Markdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.Clock(time.Duration(shown.T))))
-	links := story.Why(q.Run, shown.Event, false)
+	story.WriteMarkdown(w, style, fmt.Sprintf("In this run: %s (%s).", shown.Name, story.FormatClock(time.Duration(shown.T))))
+	links := story.CausalChain(q.Run, shown.Event, false)
 	if len(links) == 0 || links[0].T < q.At || len(links) < 3 && links[len(links)-1].Event.Reason == "Command" {
 		return // skip chains that predate the question or only repeat the command it mentions
 	}
-	if fault := slices.IndexFunc(links, func(l story.Link) bool { return l.Event.Level == sim.Fault }); fault >= 0 {
+	if fault := slices.IndexFunc(links, func(l story.CauseLink) bool { return l.Event.Level == sim.Fault }); fault >= 0 {
 		links = links[:fault+1] // causes before the fault are just the scenario's own steps
 	}
 	fmt.Fprintf(w, "  How it came about, the latest first: %s\n", links[0].Event.Object)
 	var text strings.Builder
 	style.Width -= 2
-	story.WhyText(&text, q.Run, links, style)
+	story.WriteCausalChain(&text, q.Run, links, style)
 	fmt.Fprintln(w, "  "+strings.ReplaceAll(strings.TrimSuffix(text.String(), "\n"), "\n", "\n  "))
 }
 
 // ReplayCommand returns the shell command that replays a session saved in file.
-func (s *Session) Replay(file string) string {
+func (s *Session) ReplayCommand(file string) string {
 	if s.Drill == nil {
 		if _, outside := s.copiedFrom(file); len(outside) > 0 {
-			return fmt.Sprintf("cp %s %s && ksim run %s", strings.Join(outside, " "), printable.Quoted(filepath.Dir(file)),
-				printable.Quoted(file))
+			return fmt.Sprintf("cp %s %s && ksim run %s", strings.Join(outside, " "), printable.ShellQuote(filepath.Dir(file)),
+				printable.ShellQuote(file))
 		}
-		return "ksim run " + printable.Quoted(file)
+		return "ksim run " + printable.ShellQuote(file)
 	}
-	return "ksim drill " + s.word() + " --session " + printable.Quoted(file)
+	return "ksim drill " + s.scenarioArgument() + " --session " + printable.ShellQuote(file)
 }
 
 // copiedFrom returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
@@ -145,7 +145,7 @@ func (s *Session) copiedFrom(file string) (names, outside []string) {
 		whole, _ := filepath.Abs(path)
 		name, err := filepath.Rel(folder, whole)
 		if err != nil || !filepath.IsLocal(name) {
-			name, outside = filepath.Base(path), append(outside, printable.Quoted(path))
+			name, outside = filepath.Base(path), append(outside, printable.ShellQuote(path))
 		}
 		names = append(names, filepath.ToSlash(name))
 	}
@@ -153,43 +153,45 @@ func (s *Session) copiedFrom(file string) (names, outside []string) {
 }
 
 // scenarioArgument returns the scenario's name and settings as a shell-quoted argument, without a time.
-func (s *Session) word() string { return printable.Quoted(With(s.options.Word, s.options.Set)) }
+func (s *Session) scenarioArgument() string {
+	return printable.ShellQuote(WithSettings(s.options.ScenarioName, s.options.Set))
+}
 
 // SaveDrill writes the commands typed in a drill to a new file and returns its name, or "" if saving failed.
-func (s *Session) Keep() string {
-	s.Drill.Kept, s.Drill.NotHere = KeepAs(cmp.Or(s.options.Student, s.Scenario.Name+"-session"), s.Save())
+func (s *Session) SaveDrill() string {
+	s.Drill.Kept, s.Drill.NotHere = SaveNewFile(cmp.Or(s.options.Student, s.Scenario.Name+"-session"), s.Save())
 	return s.Drill.Kept
 }
 
 // SaveNewFile writes text to a new file in the current directory. If that fails, it uses the temporary directory, and
 // fallbackReason says why. file is "" if both attempts fail.
-func KeepAs(name string, text []byte) (file, notHere string) {
+func SaveNewFile(name string, text []byte) (file, fallbackReason string) {
 	file, err := writeNew(name, text)
 	if err != nil {
-		notHere = files.Reason(err)
+		fallbackReason = files.Reason(err)
 		file, _ = writeNew(filepath.Join(os.TempDir(), name), text)
 	}
-	return file, notHere
+	return file, fallbackReason
 }
 
 // HandInMessage tells the learner what to do after a sealed drill, whose grade only the teacher sees.
-func (s *Session) HandIn() string {
+func (s *Session) HandInMessage() string {
 	if s.options.Exam != "" && s.Drill.Kept != "" {
-		return forExam
+		return examMessage
 	}
-	return HandIn(s.Drill.Kept, s.Drill.NotHere)
+	return HandInMessage(s.Drill.Kept, s.Drill.NotHere)
 }
 
 // examMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
 // drills.
-const forExam = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
+const examMessage = "What you typed is kept for the exam. Go back to the exam for the next drill, or to hand in your work."
 
 // HandInMessage tells the learner which file to hand in, given the results of SaveNewFile.
-func HandIn(file, notHere string) string {
+func HandInMessage(file, fallbackReason string) string {
 	if file == "" {
-		return "What you typed cannot be saved here: " + notHere
+		return "What you typed cannot be saved here: " + fallbackReason
 	}
-	return "You are done. Hand in the file " + printable.Quoted(file) + "."
+	return "You are done. Hand in the file " + printable.ShellQuote(file) + "."
 }
 
 // writeNew writes text to name.yaml or, if that exists, to name-2.yaml and so on. It reuses an existing file that has
@@ -197,7 +199,7 @@ func HandIn(file, notHere string) string {
 func writeNew(name string, text []byte) (file string, err error) {
 	file = name + ".yaml"
 	for n := 2; ; n++ {
-		err = files.New(file, text)
+		err = files.WriteNew(file, text)
 		if there, _ := os.ReadFile(file); string(there) == string(text) { // the file was just written or already had this content
 			return file, nil
 		} else if !errors.Is(err, fs.ErrExist) {
@@ -208,16 +210,16 @@ func writeNew(name string, text []byte) (file string, err error) {
 }
 
 // FinishDrill closes the drill's prompt and advances until the drill is graded.
-func (s *Session) Examine() {
-	s.drop()
-	if s.finish(nil); !s.Drill.Over {
+func (s *Session) FinishDrill() {
+	s.invalidateFuture()
+	if s.waitForCommand(nil); !s.Drill.Over {
 		s.endPrompt()
 	}
 	s.Advance(forever, func() bool { return s.Drill.Result != nil })
 }
 
 // PrintDrillResult prints what happened after "done", the grade, the drill's explanation and suggested next steps.
-func (s *Session) Tell(w io.Writer, style story.Style) {
+func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	d := s.Drill
 	about := struct {
 		*Drill
@@ -230,31 +232,31 @@ func (s *Session) Tell(w io.Writer, style story.Style) {
 		Next    uint64             // a different seed to try next
 		OnPage  bool               // the drill runs in a browser, where ksim commands cannot be typed
 		ForExam string             // instructions to show after an exam drill; "" outside an exam
-	}{Drill: d, Word: s.word(), How: s.options.Drill, Replay: s.Replay(d.Kept), Next: d.Result.Seed + 1,
-		OnPage: s.options.OnPage}
+	}{Drill: d, Word: s.scenarioArgument(), How: s.options.Drill, Replay: s.ReplayCommand(d.Kept), Next: d.Result.Seed + 1,
+		OnPage: s.options.InBrowser}
 	if s.options.Exam != "" {
-		about.ForExam = forExam
+		about.ForExam = examMessage
 	}
-	for _, line := range d.Played.Typed().Lines() {
+	for _, line := range d.Played.Transcript().Lines() {
 		if line.Run != "hint" && line.Run != "done" {
 			about.Typed = append(about.Typed, line.Run)
 		}
 	}
 	about.Missed = slices.DeleteFunc(slices.Concat(d.Result.Grade, d.Result.Harm),
 		func(e drill.Entry) bool { return e.Held })
-	about.Mistake = mistake(d.Played.Told().Wrong, about.Missed, strings.Join(about.Typed, "\n"))
-	story.Graded(w, d.After, about, style)
+	about.Mistake = closestMistake(d.Played.Solution().Wrong, about.Missed, strings.Join(about.Typed, "\n"))
+	story.WriteGrade(w, d.After, about, style)
 }
 
 // closestMistake returns the known wrong solution that is most similar to the typed commands and fails one of the same
 // checks, or nil.
-func mistake(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
-	alike := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
+func closestMistake(known []scenario.Solution, missed []drill.Entry, typed string) (nearest *scenario.Solution) {
+	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
 	for i, k := range known {
 		share := difflib.NewMatcher(strings.Fields(k.Run), strings.Fields(typed)).Ratio()
 		fits := func(e drill.Entry) bool { return e.Name == k.Fails }
-		if share > alike && slices.ContainsFunc(missed, fits) {
-			nearest, alike = &known[i], share
+		if share > bestSimilarity && slices.ContainsFunc(missed, fits) {
+			nearest, bestSimilarity = &known[i], share
 		}
 	}
 	return nearest

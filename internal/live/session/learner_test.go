@@ -11,7 +11,7 @@ import (
 )
 
 // A drill's typed commands are never lost and never overwrite another file.
-func TestSessionsAreKept(t *testing.T) {
+func TestDrillSessionIsSavedSafely(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink("outside", "small-session.yaml"))
 	small, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(
@@ -21,14 +21,14 @@ func TestSessionsAreKept(t *testing.T) {
 	s, err := New(small, Options{Drill: "drill"})
 	require.NoError(t, err)
 	defer s.Close()
-	assert.Equal(t, "small-session-2.yaml", s.Keep())
+	assert.Equal(t, "small-session-2.yaml", s.SaveDrill())
 	assert.NoFileExists(t, "outside")
 
 	t.Setenv("TMPDIR", t.TempDir())
 	require.NoError(t, os.Mkdir("gone", 0o755))
 	t.Chdir("gone")
 	require.NoError(t, os.Remove("../gone"))
-	kept, err := os.ReadFile(s.Keep())
+	kept, err := os.ReadFile(s.SaveDrill())
 	require.NoError(t, err)
 	assert.Contains(t, string(kept), "drill: small")
 	assert.Equal(t, "no such file or directory", s.Drill.NotHere)

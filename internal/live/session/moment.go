@@ -15,9 +15,9 @@ import (
 // Moment is a parsed link to a session. For example, quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss
 // at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required. Session.Link writes such links.
 type Moment struct {
-	Options         // only ScenarioName, At, Set and Actions are filled in
-	Timed   bool    // the link specifies a time
-	OwnSeed *uint64 // the link's seed; nil if it has none
+	Options              // only ScenarioName, At, Set and Actions are filled in
+	HasTime      bool    // the link specifies a time
+	ExplicitSeed *uint64 // the link's seed; nil if it has none
 }
 
 // ScenarioIn returns the scenario name or path in a link. If the whole link is the name of an existing file, it is
@@ -36,16 +36,16 @@ func ScenarioIn(link string) string {
 // ParseMoment parses a link. It does not check that the scenario or its parameters exist.
 func ParseMoment(link string) (Moment, error) {
 	var m Moment
-	m.Word = ScenarioIn(link)
-	at, query, _ := strings.Cut(link[len(m.Word):], "?")
+	m.ScenarioName = ScenarioIn(link)
+	at, query, _ := strings.Cut(link[len(m.ScenarioName):], "?")
 	if at != "" {
-		clock, ok := scenario.ReadClock(at[1:])
-		if !ok || clock > scenario.MaxLength {
+		clock, ok := scenario.ParseClock(at[1:])
+		if !ok || clock > scenario.MaxDuration {
 			return Moment{}, fmt.Errorf("%s: %q is not a time up to %s; want a time such as 7:12 or 90s after the @",
-				link, at[1:], scenario.Duration(scenario.MaxLength))
+				link, at[1:], scenario.FormatDuration(scenario.MaxDuration))
 		}
 		m.At = clock
-		m.Timed = true
+		m.HasTime = true
 	}
 	for setting := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
 		if err := m.addSetting(unescape(setting)); err != nil {
@@ -63,17 +63,17 @@ func (m *Moment) addSetting(setting string) error {
 	}
 	switch name {
 	case "do":
-		act, err := ParseAct(value)
+		act, err := ParseAction(value)
 		if err != nil {
 			return fmt.Errorf("do: %w", err)
 		}
-		m.Acts = append(m.Acts, act)
+		m.Actions = append(m.Actions, act)
 	case "seed":
 		seed, err := strconv.ParseUint(value, 10, 64)
 		if err != nil {
 			return fmt.Errorf("seed: %q, want a whole number from 0 to %d", value, uint64(math.MaxUint64))
 		}
-		m.OwnSeed = &seed
+		m.ExplicitSeed = &seed
 	default:
 		m.Set = append(m.Set, setting)
 	}

@@ -37,9 +37,9 @@ const (
 )
 
 // repairs returns the commands that are worth trying in the current state of the cluster.
-func (r *Run) repairs() []Repair {
+func (r *InteractiveRun) repairs() []Repair {
 	f := &repairFinder{world: r.run.Cluster.World(), cluster: r.run.Scenario.Spec}
-	f.undoSteps(r.run.SoFar().Steps)
+	f.undoSteps(r.run.PartialResult().Steps)
 	f.startMachines()
 	f.clearFaults()
 	f.repairNodes()
@@ -52,7 +52,7 @@ func (r *Run) repairs() []Repair {
 // repairFinder collects candidate repairs. Their order matters: of two equally good ones, the first is suggested.
 type repairFinder struct {
 	world   truth.World
-	cluster *spec.Cluster
+	cluster *spec.ClusterSpec
 	repairs []Repair
 }
 
@@ -218,7 +218,7 @@ func (f *repairFinder) repairDeployments() {
 		if d.Namespace == metav1.NamespaceSystem {
 			continue
 		}
-		namespace := In(d.Namespace)
+		namespace := NamespaceFlag(d.Namespace)
 		if !rolloutComplete(d) {
 			if d.Status.UpdatedReplicas < d.Status.Replicas || d.Generation > 1 {
 				f.add(Repair{Command: "kubectl rollout undo deployment " + d.Name + namespace, cost: costRevert})

@@ -37,47 +37,47 @@ import (
 
 // Options configure a new session.
 type Options struct {
-	Seed    uint64
-	Word    string   // the scenario name or path as the user gave it, without time or settings
-	Set     []string // parameters set by the user, as name=value
-	Drill   string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
-	Student string   // the student taking the drill; "" if the drill is not handed in
-	Exam    string   // the exam that the drill belongs to; "" if there is none
-	OnPage  bool     // the session runs on the website, where the user has no ksim command line
+	Seed         uint64
+	ScenarioName string   // the scenario name or path as the user gave it, without time or settings
+	Set          []string // parameters set by the user, as name=value
+	Drill        string   // the subcommand that opened the scenario as a drill, play or drill; "" if it is not a drill
+	Student      string   // the student taking the drill; "" if the drill is not handed in
+	Exam         string   // the exam that the drill belongs to; "" if there is none
+	InBrowser    bool     // the session runs on the website, where the user has no ksim command line
 	// NonInteractive is true if input comes from a script. Only an interactive shell reports job status and keeps a
 	// history.
-	Script bool
-	Untold bool          // do not record object history, which would grow for hours; Report must not be called
-	Judged bool          // track the scenario's expectations, so that RunToEnd can check them
-	Acts   []Act         // actions to replay before At
-	At     time.Duration // the virtual time at which the session opens
-	Look   func()        // optional hook for garbage collection, called between events about every thousand events
+	NonInteractive    bool
+	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
+	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
+	Actions           []Action      // actions to replay before At
+	At                time.Duration // the virtual time at which the session opens
+	OnProgress        func()        // optional hook for garbage collection, called between events about every thousand events
 }
 
 // Session is a scenario that a user drives interactively. The embedded InteractiveRun is the current state.
 type Session struct {
-	*Run
+	*InteractiveRun
 	Scenario *scenario.Scenario // the scenario with its seed-dependent parameters resolved
 	// Advice is the command that repairs the current problem. It is nil if the cluster is healthy, no candidate helps, or
 	// the trials are still running.
-	Advice  *Advice
-	Current *Try // the active branch
-	Running bool // the clock is running, so the advice may be a few seconds old
-	options Options
-	diff    *story.Diff // the comparison with the unmodified scenario; nil until Differences is called
-	savedAs string      // the file that the session was last saved to; "" if there is none
-	left    []*Try      // the inactive branches, in the order in which the user left them
-	undone  []*Try      // the redo stack: Redo returns to the end of the last branch in it
-	spare   *Run        // a run paused near the time of the next likely action; nil if there is none
-	future  *Run        // a run ahead of the current time that shows what happens if the user does nothing
-	foresaw forecast
-	advised time.Duration // when the advice was computed; -1 if not since the last action
+	Advice        *Advice
+	Current       *Branch // the active branch
+	Running       bool    // the clock is running, so the advice may be a few seconds old
+	options       Options
+	diff          *story.Diff     // the comparison with the unmodified scenario; nil until Differences is called
+	savedAs       string          // the file that the session was last saved to; "" if there is none
+	otherBranches []*Branch       // the inactive branches, in the order in which the user left them
+	undone        []*Branch       // the redo stack: Redo returns to the end of the last branch in it
+	spare         *InteractiveRun // a run paused near the time of the next likely action; nil if there is none
+	future        *InteractiveRun // a run ahead of the current time that shows what happens if the user does nothing
+	forecastState forecast
+	advisedAt     time.Duration // when the advice was computed; -1 if not since the last action
 
 	// State of Prepare's background work, which runs in slices between keystrokes.
-	work   func() (bool, bool) // runs the next slice; nil if no work is in progress
-	end    func()
-	enough func() bool // reports whether the current slice should end; nil between slices
-	rest   func() bool // suspends the work until the next slice; returns false if the work was canceled
+	resumeWork  func() (bool, bool) // runs the next slice; nil if no work is in progress
+	cancelWork  func()
+	shouldYield func() bool // reports whether the current slice should end; nil between slices
+	yieldWork   func() bool // suspends the work until the next slice; returns false if the work was canceled
 }
 
 // New opens a session and runs the scenario up to its start time. With Options.Drill, that is when the drill's prompt
@@ -88,21 +88,21 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 		return nil, err
 	}
 	own := *scenario // copy the scenario, because the session adds its own notes
-	s := &Session{Scenario: &own, options: options, advised: -1, Current: &Try{}}
-	if s.Run, err = s.start(); err != nil {
+	s := &Session{Scenario: &own, options: options, advisedAt: -1, Current: &Branch{}}
+	if s.InteractiveRun, err = s.start(); err != nil {
 		return nil, err
 	}
-	s.play(s.Run, nil, 0)
-	for _, a := range options.Acts {
-		a.At = s.free(a.At) // a handwritten time may coincide with an event
+	s.replay(s.InteractiveRun, nil, 0)
+	for _, a := range options.Actions {
+		a.At = s.advanceToIdleAfter(a.At) // a handwritten time may coincide with an event
 		s.perform(a, nil)
 	}
-	s.Advance(options.At, never)
+	s.Advance(options.At, neverStop)
 	return s, nil
 }
 
 // ScenarioWithActions returns the scenario with the actions in options turned into steps, as Save would write it.
-func Replayed(sc *scenario.Scenario, options Options) (*scenario.Scenario, error) {
+func ScenarioWithActions(sc *scenario.Scenario, options Options) (*scenario.Scenario, error) {
 	s, err := New(sc, options)
 	if err != nil {
 		return nil, err
@@ -113,12 +113,12 @@ func Replayed(sc *scenario.Scenario, options Options) (*scenario.Scenario, error
 
 // Close shuts down all of the session's runs.
 func (s *Session) Close() {
-	s.drop()
+	s.invalidateFuture()
 	s.spare.close()
-	s.Run.close()
+	s.InteractiveRun.close()
 }
 
-func never() bool { return false }
+func neverStop() bool { return false }
 
 // must panics if err is not nil. It is used for errors that can only come from a bug in the simulator.
 func must(err error) {
@@ -129,17 +129,17 @@ func must(err error) {
 
 // runAt returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
 // past them.
-func (s *Session) take(acts []Act, to time.Duration) *Run {
-	var r *Run
-	if s.spare.leadsTo(acts, to) {
+func (s *Session) runAt(acts []Action, to time.Duration) *InteractiveRun {
+	var r *InteractiveRun
+	if s.spare.canReach(acts, to) {
 		r, s.spare = s.spare, nil
 	}
-	return s.play(r, acts, to)
+	return s.replay(r, acts, to)
 }
 
 // replay advances r to the given time and applies the actions that it does not have yet. If r is nil, it starts a new
 // run.
-func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
+func (s *Session) replay(r *InteractiveRun, acts []Action, to time.Duration) *InteractiveRun {
 	if r == nil {
 		var err error
 		r, err = s.start()
@@ -151,16 +151,16 @@ func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
 			r.close()
 		}
 	}()
-	for _, a := range acts[len(r.Acts):] {
+	for _, a := range acts[len(r.Actions):] {
 		if a.At <= to {
 			r.perform(a, nil)
 		}
 	}
-	if !r.still() || to > r.Now() {
-		r.Advance(to, never)
+	if !r.atLastEvent() || to > r.Now() {
+		r.Advance(to, neverStop)
 	}
-	r.said.Reset()
-	r.note(s.Scenario.Notes) // the notes may have changed in the meantime
+	r.pendingOutput.Reset()
+	r.setNotes(s.Scenario.Notes) // the notes may have changed in the meantime
 	ended = true
 	return r
 }
@@ -168,22 +168,22 @@ func (s *Session) play(r *Run, acts []Act, to time.Duration) *Run {
 // progress is the callback that runs call periodically. During background work, it yields to the user. Returning false
 // aborts the run with runner.ErrInterrupted.
 func (s *Session) progress(time.Duration) bool {
-	if s.options.Look != nil {
-		s.options.Look()
+	if s.options.OnProgress != nil {
+		s.options.OnProgress()
 	}
-	return s.enough == nil || !s.enough() || s.rest()
+	return s.shouldYield == nil || !s.shouldYield() || s.yieldWork()
 }
 
 // start starts a new run of the scenario.
-func (s *Session) start() (*Run, error) {
+func (s *Session) start() (*InteractiveRun, error) {
 	if s.options.Drill != "" {
 		return s.openDrill()
 	}
-	sandbox := s.Scenario.Sandbox(scenario.MaxLength)
-	if s.options.Judged {
+	sandbox := s.Scenario.Sandbox(scenario.MaxDuration)
+	if s.options.CheckExpectations {
 		sandbox.Expect = s.Scenario.Expect
 	}
-	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, Quiet: true, Progress: s.progress})
+	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.progress})
 	if err != nil {
 		return nil, err
 	}
@@ -191,88 +191,88 @@ func (s *Session) start() (*Run, error) {
 		r.Kernel.Close()
 		return nil, err
 	}
-	r.Session(spec.Admin).Prompt = !s.options.Script
-	if s.options.Untold {
-		return &Run{run: r, start: r.Start}, nil
+	r.Session(spec.Admin).Interactive = !s.options.NonInteractive
+	if s.options.DiscardHistory {
+		return &InteractiveRun{run: r, start: r.Start}, nil
 	}
-	return begun(r), nil
+	return newRecordedRun(r), nil
 }
 
 // newRecordedRun wraps a prepared run at time zero and attaches a history recorder.
-func begun(r *runner.Run) *Run {
-	return &Run{run: r, start: r.Start, recorder: story.NewRecorder(r, true)}
+func newRecordedRun(r *runner.ScenarioRun) *InteractiveRun {
+	return &InteractiveRun{run: r, start: r.Start, recorder: story.NewRecorder(r, true)}
 }
 
 // Preview returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no
 // effect on the session.
-func (s *Session) Look(at time.Duration, command string) string {
+func (s *Session) Preview(at time.Duration, command string) string {
 	var out bytes.Buffer
-	s.look(at, command, &shell.Live{Stdout: &out, Stderr: &out})
+	s.runInCopy(at, command, &shell.LiveIO{Stdout: &out, Stderr: &out})
 	return printable.Text(out.String())
 }
 
 // runInCopy runs a command in a copy of the cluster and returns its exit status.
-func (s *Session) look(at time.Duration, command string, terminal *shell.Live) (status int) {
-	r := s.take(s.Acts, at)
+func (s *Session) runInCopy(at time.Duration, command string, terminal *shell.LiveIO) (status int) {
+	r := s.runAt(s.Actions, at)
 	defer r.close()
 	r.Terminal = terminal
-	r.types(command)
+	r.typeCommand(command)
 	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
 	if r.Advance(r.Now()+soon, func() bool { return !r.Busy() }); r.Busy() {
 		fmt.Fprintln(terminal.Stderr, "\n(it had not ended after 5 s)")
 	}
-	return r.Exit()
+	return r.ExitStatus()
 }
 
 // Link returns a link that opens the session at the given time, such as quorum-loss@7:12?seed=3. It includes the
 // commands typed up to that time, but not the requests of real clients.
 func (s *Session) Link(at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.Set...)
-	word := s.options.Word
+	word := s.options.ScenarioName
 	if s.options.Drill == "" { // a drill always opens at its prompt
-		word += "@" + scenario.Clock(at.Truncate(time.Second))
+		word += "@" + scenario.FormatClock(at.Truncate(time.Second))
 	}
-	for _, a := range s.Acts {
+	for _, a := range s.Actions {
 		if a.At <= at && a.Client == nil {
 			seconds := strconv.FormatFloat((a.At % time.Minute).Seconds(), 'f', -1, 64)
 			settings = append(settings, fmt.Sprintf("do=%d:%s %s", a.At/time.Minute, seconds, a.Run))
 		}
 	}
-	return With(word, settings)
+	return WithSettings(word, settings)
 }
 
 // WithSettings appends settings to a scenario link. Each setting is written as for --set, and is URL-escaped where
 // necessary.
-func With(word string, settings []string) string {
+func WithSettings(link string, settings []string) string {
 	sign := "?"
-	if strings.Contains(word, "?") {
+	if strings.Contains(link, "?") {
 		sign = "&"
 	}
 	for _, setting := range settings {
-		word += sign + unfit.ReplaceAllStringFunc(setting, url.QueryEscape)
+		link += sign + needsEscaping.ReplaceAllStringFunc(setting, url.QueryEscape)
 		sign = "&"
 	}
-	return word
+	return link
 }
 
 // needsEscaping matches the text that must be escaped in a link: separators, control characters and existing percent
 // escapes.
-var unfit = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
+var needsEscaping = regexp.MustCompile(`[&#\x00-\x1f\x7f]|%[0-9A-Fa-f]{2}`)
 
 // Note adds a note to the timeline at a time that has already been simulated. An empty text removes the notes at that
 // second.
 func (s *Session) Note(at time.Duration, text string) {
 	notes := slices.Clone(s.Scenario.Notes)
 	if text == "" {
-		notes = slices.DeleteFunc(notes, func(n scenario.Note) bool { return scenario.Clock(n.At) == scenario.Clock(at) })
+		notes = slices.DeleteFunc(notes, func(n scenario.Note) bool { return scenario.FormatClock(n.At) == scenario.FormatClock(at) })
 	} else {
 		notes = append(notes, scenario.Note{At: at, Text: text})
 		slices.SortStableFunc(notes, func(a, b scenario.Note) int { return cmp.Compare(a.At, b.At) })
 	}
 	s.Scenario.Notes = notes
-	s.Run.note(notes)
+	s.InteractiveRun.setNotes(notes)
 	if s.future != nil {
-		s.future.note(notes)
+		s.future.setNotes(notes)
 		s.future.Report()
 	}
 }
@@ -280,10 +280,10 @@ func (s *Session) Note(at time.Duration, text string) {
 // Expectations returns the results of the scenario's expectations, including those decided later in the run. It returns
 // nil if there are none, if the user or a real client has intervened, or in a drill.
 func (s *Session) Expectations() []runner.ExpectationResult {
-	if s.Acted() || len(s.Received()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
+	if s.UserIntervened() || len(s.Received()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.Drill != "" {
 		return nil
 	}
-	played, err := story.Play(s.Scenario, s.options.Seed, runner.Options{Quiet: true})
+	played, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true})
 	must(err)
 	return played.Expectations
 }
@@ -292,24 +292,24 @@ func (s *Session) Expectations() []runner.ExpectationResult {
 // unless this is a variant of a built-in scenario in which the user has typed nothing. The first call takes several
 // simulation runs.
 func (s *Session) Differences() []story.Line {
-	if s.Acted() || s.Scenario.Judged() {
+	if s.UserIntervened() || s.Scenario.ChecksExpectations() {
 		return nil
 	}
 	if s.diff == nil {
-		play := func(all []*scenario.Scenario, seeds []uint64) (runs []*story.Run, err error) {
+		play := func(all []*scenario.Scenario, seeds []uint64) (runs []*story.RunRecord, err error) {
 			for i, scenario := range all {
-				run, err := story.Play(scenario, seeds[i], runner.Options{Quiet: true})
+				run, err := story.Simulate(scenario, seeds[i], runner.Options{OmitEvents: true})
 				if err != nil {
 					return nil, err
 				}
-				run.Clean()
+				run.Sanitize()
 				runs = append(runs, run)
 			}
 			return runs, nil
 		}
 		changed, err := play([]*scenario.Scenario{s.Scenario}, []uint64{s.options.Seed})
 		must(err)
-		s.diff, err = story.Baseline{Play: play, Hurried: s.options.OnPage}.Compare(s.Scenario, changed)
+		s.diff, err = story.Baseline{RunAll: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
 		must(err)
 	}
 	return s.diff.Lines()
@@ -323,7 +323,7 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 		home, _ := os.UserHomeDir()
 		path = filepath.Join(home, rest)
 	}
-	write := files.New
+	write := files.WriteNew
 	if path == s.savedAs {
 		write = files.Replace
 	}
@@ -331,7 +331,7 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 		return "", err
 	}
 	s.savedAs = path
-	return s.Replay(path), nil
+	return s.ReplayCommand(path), nil
 }
 
 // SaveOver saves the session to path, overwriting any existing file.
@@ -340,7 +340,7 @@ func (s *Session) SaveOver(path string) error { return s.write(path, files.Repla
 // write saves the session. If the recording of real clients is too large for a scenario file, it is written to a
 // separate file in the same directory.
 func (s *Session) write(path string, write func(path string, text []byte) error) (err error) {
-	text, recording := []byte(nil), gateway.Recording(s.Received())
+	text, recording := []byte(nil), gateway.FormatRecording(s.Received())
 	copiedFrom, _ := s.copiedFrom(path)
 	if len(recording) < source.MaxBytes/2 {
 		text = s.Save(copiedFrom...)
@@ -349,7 +349,7 @@ func (s *Session) write(path string, write func(path string, text []byte) error)
 		if err := write(beside, []byte(recording)); err != nil {
 			return fmt.Errorf("%s: %s", beside, files.Reason(err))
 		}
-		text, err = s.run.SaveWith(SavedBy(), filepath.Base(beside), copiedFrom...)
+		text, err = s.run.SaveWithClients(SavedBy(), filepath.Base(beside), copiedFrom...)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
@@ -360,55 +360,55 @@ func (s *Session) write(path string, write func(path string, text []byte) error)
 
 // InteractiveRun is one run of the scenario together with the user's actions in it. All times are relative to its
 // start.
-type Run struct {
-	run      *runner.Run
-	start    sim.Time    // the kernel time that counts as time zero
-	Drill    *Drill      // the drill state; nil if the run is not a drill
-	Terminal *shell.Live // streams command output and supplies command input; if nil, use TakeOutput
-	Acts     []Act       // the user's actions in the current branch, oldest first
-	recorder *story.Recorder
-	typed    []*runner.Typed // the commands that the actions have started
-	clock    time.Duration   // the current time; the last event may be earlier
-	said     bytes.Buffer    // output of the last command that TakeOutput has not returned yet
-	aside    string          // the last output line of an earlier command that is still running
-	seen     *story.Run      // the cached result of Report
+type InteractiveRun struct {
+	run              *runner.ScenarioRun
+	start            sim.Time      // the kernel time that counts as time zero
+	Drill            *Drill        // the drill state; nil if the run is not a drill
+	Terminal         *shell.LiveIO // streams command output and supplies command input; if nil, use TakeOutput
+	Actions          []Action      // the user's actions in the current branch, oldest first
+	recorder         *story.Recorder
+	commands         []*runner.TypedCommand // the commands that the actions have started
+	clock            time.Duration          // the current time; the last event may be earlier
+	pendingOutput    bytes.Buffer           // output of the last command that TakeOutput has not returned yet
+	backgroundOutput string                 // the last output line of an earlier command that is still running
+	cachedReport     *story.RunRecord       // the cached result of Report
 }
 
-func (r *Run) close() {
+func (r *InteractiveRun) close() {
 	if r != nil {
 		r.run.Kernel.Close()
 	}
 }
 
 // canReach reports whether the run can be advanced to the given time with exactly those actions applied.
-func (r *Run) leadsTo(acts []Act, to time.Duration) bool {
-	if r == nil || len(r.Acts) > len(acts) || !slices.Equal(r.Acts, acts[:len(r.Acts)]) {
+func (r *InteractiveRun) canReach(acts []Action, to time.Duration) bool {
+	if r == nil || len(r.Actions) > len(acts) || !slices.Equal(r.Actions, acts[:len(r.Actions)]) {
 		return false
 	}
-	if len(r.Acts) < len(acts) {
-		to = min(to, acts[len(r.Acts)].At)
+	if len(r.Actions) < len(acts) {
+		to = min(to, acts[len(r.Actions)].At)
 	}
 	return r.Now() <= to
 }
 
 // Now returns the run's current virtual time.
-func (r *Run) Now() time.Duration { return max(r.passed()+r.run.Now(), r.clock) }
+func (r *InteractiveRun) Now() time.Duration { return max(r.phaseOffset()+r.run.Now(), r.clock) }
 
 // Advance runs the simulation up to the given time. It calls shouldStop before each event and returns early if that is
 // true.
-func (r *Run) Advance(to time.Duration, enough func() bool) {
+func (r *InteractiveRun) Advance(to time.Duration, shouldStop func() bool) {
 	for {
-		r.nextPart()
+		r.advanceDrillPhase()
 		at, more := r.run.NextAt()
 		if end, ends := r.run.End(); ends && (!more || end < at) { // the end of a drill phase
 			at, more = end, true
 		}
 		switch {
 		case more && at <= r.run.Kernel.Now().Sub(r.run.Start): // never stop between events of the same instant
-		case !more || r.passed()+at > to:
+		case !more || r.phaseOffset()+at > to:
 			r.clock = max(r.clock, to)
 			return
-		case enough():
+		case shouldStop():
 			return
 		}
 		must(r.run.Step())
@@ -417,7 +417,7 @@ func (r *Run) Advance(to time.Duration, enough func() bool) {
 
 // NextEvent advances to the next trace event of any kind and returns it as one line, or "" if nothing happens for a
 // minute.
-func (r *Run) Event() string {
+func (r *InteractiveRun) NextEvent() string {
 	trace := r.run.Kernel.Trace()
 	known := trace.Len()
 	if r.Advance(r.Now()+time.Minute, func() bool { return trace.Len() > known }); trace.Len() <= known {
@@ -430,14 +430,16 @@ func (r *Run) Event() string {
 
 // CompileCondition compiles a "wait until" condition. The returned function reports whether the condition currently
 // holds.
-func (r *Run) Ask(condition string) (func() bool, error) { return r.run.Ask(condition) }
+func (r *InteractiveRun) CompileCondition(condition string) (func() bool, error) {
+	return r.run.CompileCondition(condition)
+}
 
 // StepsContinue reports whether the scenario's remaining steps still run.
-func (r *Run) Follows() bool { return r.run.Follows() }
+func (r *InteractiveRun) StepsContinue() bool { return r.run.StepsContinue() }
 
 // Why explains what happened to an object up to the given time. If verbose is set, it lists every event in the chain of
 // causes.
-func (r *Run) Why(object string, at time.Duration, verbose bool, style story.Style) (string, error) {
+func (r *InteractiveRun) Why(object string, at time.Duration, verbose bool, style story.Style) (string, error) {
 	run := r.Report().Until(at)
 	run.Trace = r.run.Kernel.Trace().Events()
 	a, err := run.Explain(object, at, verbose)
@@ -450,36 +452,38 @@ func (r *Run) Why(object string, at time.Duration, verbose bool, style story.Sty
 }
 
 // Report describes the run so far.
-func (r *Run) Report() *story.Run {
-	if r.seen == nil || r.seen.Duration != r.Now() {
-		r.seen = story.Of(r.run, r.soFar(), r.recorder)
-		if r.seen.Start, r.seen.Paused = r.start, true; r.Drill != nil {
-			r.Drill.redact(r.seen)
+func (r *InteractiveRun) Report() *story.RunRecord {
+	if r.cachedReport == nil || r.cachedReport.Duration != r.Now() {
+		r.cachedReport = story.NewRunRecord(r.run, r.resultSoFar(), r.recorder)
+		if r.cachedReport.Start, r.cachedReport.Paused = r.start, true; r.Drill != nil {
+			r.Drill.redact(r.cachedReport)
 		}
-		r.seen.Clean()
+		r.cachedReport.Sanitize()
 	}
-	return r.seen
+	return r.cachedReport
 }
 
 // setNotes replaces the notes in the run's timeline.
-func (r *Run) note(all []scenario.Note) { r.run.Scenario.Notes, r.seen = all, nil }
+func (r *InteractiveRun) setNotes(all []scenario.Note) {
+	r.run.Scenario.Notes, r.cachedReport = all, nil
+}
 
 // UpcomingSteps returns the scenario's steps that have yet to run.
-func (r *Run) Coming() []scenario.Step {
+func (r *InteractiveRun) UpcomingSteps() []scenario.Step {
 	if r.Drill != nil { // a drill's steps after "done" are hidden
 		return nil
 	}
-	return r.run.Coming()
+	return r.run.UpcomingSteps()
 }
 
 // SuspendedSteps returns the steps that will not run because the user typed a command.
-func (r *Run) LeftBehind() []scenario.Step { return r.run.LeftBehind() }
+func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.SkippedSteps() }
 
 // Save returns a scenario file that replays the run or, for a drill, the drill's session file.
-func (r *Run) Save(copiedFrom ...string) []byte {
+func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
 	save := func() ([]byte, error) { return r.run.Save(SavedBy(), copiedFrom...) }
 	if r.Drill != nil {
-		typed := r.Drill.Played.Typed()
+		typed := r.Drill.Played.Transcript()
 		typed.SavedBy = SavedBy()
 		save = typed.Save
 	}

@@ -15,92 +15,94 @@ import (
 
 // Branch is one line of a session's history: the user's actions and their outcome. Rewinding starts a new branch, and
 // all branches are kept.
-type Try struct {
-	Name string        // the name given by the user; "" if there is none
-	From *Try          // the branch that this one forked from; nil for the first branch
-	Acts []Act         // all actions in the branch, including those shared with its parent
-	End  time.Duration // the time up to which the branch was simulated
-	Seen *story.Run    // the report of the branch's run
+type Branch struct {
+	Name    string           // the name given by the user; "" if there is none
+	From    *Branch          // the branch that this one forked from; nil for the first branch
+	Actions []Action         // all actions in the branch, including those shared with its parent
+	End     time.Duration    // the time up to which the branch was simulated
+	Report  *story.RunRecord // the report of the branch's run
 }
 
 // String returns the branch's name or, if it has none, a summary of its actions.
-func (t *Try) String() string {
+func (t *Branch) String() string {
 	if t.Name != "" {
 		return t.Name
 	}
 	same := 0
-	for t.From != nil && same < min(len(t.Acts), len(t.From.Acts))-1 && t.Acts[same] == t.From.Acts[same] {
+	for t.From != nil && same < min(len(t.Actions), len(t.From.Actions))-1 && t.Actions[same] == t.From.Actions[same] {
 		same++
 	}
 	var own []string
 	requests := 0
-	for _, a := range t.Acts[same:] {
+	for _, a := range t.Actions[same:] {
 		if a.Client == nil {
-			own = append(own, scenario.Clock(a.At.Truncate(time.Second))+" $ "+printable.Line(story.FirstLine(a.String())))
-		} else if a.Client.Does == gateway.Request {
+			own = append(own, scenario.FormatClock(a.At.Truncate(time.Second))+" $ "+printable.Line(story.FirstLine(a.String())))
+		} else if a.Client.Action == gateway.Request {
 			requests++
 		}
 	}
 	if requests > 0 {
-		own = append(own, story.Count(requests, "request")+" of real clients")
+		own = append(own, story.CountNoun(requests, "request")+" of real clients")
 	}
 	return cmp.Or(strings.Join(own, "  "), "nothing typed")
 }
 
 // covers reports whether other is just a prefix of this branch.
-func (t *Try) covers(other *Try) bool {
-	n := len(other.Acts)
-	return n <= len(t.Acts) && slices.Equal(other.Acts, t.Acts[:n]) && other.End <= t.End &&
-		(n == len(t.Acts) || other.End <= t.Acts[n].At)
+func (t *Branch) covers(other *Branch) bool {
+	n := len(other.Actions)
+	return n <= len(t.Actions) && slices.Equal(other.Actions, t.Actions[:n]) && other.End <= t.End &&
+		(n == len(t.Actions) || other.End <= t.Actions[n].At)
 }
 
 // Branches returns all branches in the order in which the user left them. The current branch is last.
-func (s *Session) Tries() []*Try { return append(slices.Clip(s.left), s.present()) }
+func (s *Session) Branches() []*Branch {
+	return append(slices.Clip(s.otherBranches), s.updateCurrentBranch())
+}
 
 // PreviousBranch returns the branch that the user left most recently, or nil if there is only the current one.
-func (s *Session) Other() *Try {
-	if len(s.left) == 0 {
+func (s *Session) PreviousBranch() *Branch {
+	if len(s.otherBranches) == 0 {
 		return nil
 	}
-	return s.left[len(s.left)-1]
+	return s.otherBranches[len(s.otherBranches)-1]
 }
 
 // updateCurrentBranch copies the session's state into the current branch and returns that branch.
-func (s *Session) present() *Try {
-	s.Current.Acts, s.Current.End, s.Current.Seen = s.Acts, s.Now(), s.Run.Report()
+func (s *Session) updateCurrentBranch() *Branch {
+	s.Current.Actions, s.Current.End, s.Current.Report = s.Actions, s.Now(), s.InteractiveRun.Report()
 	return s.Current
 }
 
 // Rewind goes back to the given time, keeping the actions up to then. Later actions remain in the previous branch.
-func (s *Session) Back(to time.Duration) { s.Open(&Try{Acts: s.Acts, End: to}) }
+func (s *Session) Rewind(to time.Duration) { s.SwitchTo(&Branch{Actions: s.Actions, End: to}) }
 
 // SwitchTo moves the session to the end of a branch. In a drill, hints requested later are carried over, because the
 // learner has seen them and they still count.
-func (s *Session) Open(t *Try) {
-	s.drop()
+func (s *Session) SwitchTo(t *Branch) {
+	s.invalidateFuture()
 	at := t.End
-	acts := slices.Clip(slices.DeleteFunc(slices.Clone(t.Acts), func(a Act) bool { return a.At > at }))
+	acts := slices.Clip(slices.DeleteFunc(slices.Clone(t.Actions), func(a Action) bool { return a.At > at }))
 	if s.Drill != nil {
-		for _, a := range s.Acts[min(len(acts), len(s.Acts)):] {
+		for _, a := range s.Actions[min(len(acts), len(s.Actions)):] {
 			if a.Run == "hint" {
 				a.At = at
 				acts = append(acts, a)
 			}
 		}
 	}
-	next, from := s.take(acts, at), s.present()
-	s.Run.close()
-	next.Terminal, s.Run = s.Run.Terminal, next
-	if i := slices.IndexFunc(s.left, func(t *Try) bool { return t.covers(from) }); i >= 0 {
-		from = s.left[i]
+	next, from := s.runAt(acts, at), s.updateCurrentBranch()
+	s.InteractiveRun.close()
+	next.Terminal, s.InteractiveRun = s.InteractiveRun.Terminal, next
+	if i := slices.IndexFunc(s.otherBranches, func(t *Branch) bool { return t.covers(from) }); i >= 0 {
+		from = s.otherBranches[i]
 	} else {
-		s.left = append(s.left, from)
+		s.otherBranches = append(s.otherBranches, from)
 	}
-	s.Current = &Try{From: from}
-	same := func(t *Try) bool { return t.End == at && slices.Equal(t.Acts, acts) }
-	if i := slices.IndexFunc(s.left, same); i >= 0 {
-		s.Current = s.left[i]
-		s.left = slices.Delete(s.left, i, i+1)
+	s.Current = &Branch{From: from}
+	same := func(t *Branch) bool { return t.End == at && slices.Equal(t.Actions, acts) }
+	if i := slices.IndexFunc(s.otherBranches, same); i >= 0 {
+		s.Current = s.otherBranches[i]
+		s.otherBranches = slices.Delete(s.otherBranches, i, i+1)
 	}
 }
 
@@ -108,16 +110,16 @@ func (s *Session) Open(t *Try) {
 // if there is nothing to undo.
 func (s *Session) Undo() (command string) {
 	changes := s.Clients().Changes
-	for n, a := range slices.Backward(s.Acts) {
+	for n, a := range slices.Backward(s.Actions) {
 		command = a.String()
 		if i := slices.IndexFunc(changes, func(c gateway.Change) bool { return c.Request == a.Client }); i >= 0 {
-			command = changes[i].Says
+			command = changes[i].Summary
 		} else if a.Client != nil || a.Run == ctrlC || // skip Ctrl-C and undo the command that it interrupted
 			s.Drill != nil && a.Run == "hint" { // a hint that has been shown cannot be undone
 			continue
 		}
-		undone := append(s.undone, &Try{Acts: s.Acts, End: s.Now()})
-		s.Open(&Try{Acts: s.Acts[:n], End: a.At})
+		undone := append(s.undone, &Branch{Actions: s.Actions, End: s.Now()})
+		s.SwitchTo(&Branch{Actions: s.Actions[:n], End: a.At})
 		s.undone = undone
 		return command
 	}
@@ -130,18 +132,18 @@ func (s *Session) Redo() bool {
 	if len(undone) == 0 {
 		return false
 	}
-	s.Open(undone[len(undone)-1])
+	s.SwitchTo(undone[len(undone)-1])
 	s.undone = undone[:len(undone)-1]
 	return true
 }
 
 // Compare describes the differences between another branch and the current one, up to the end of the longer of the two.
-func (s *Session) Compare(other *Try, width int) string {
-	var runs [2]story.Run
-	for i, t := range []*Try{other, s.present()} {
-		seen := t.Seen
+func (s *Session) Compare(other *Branch, width int) string {
+	var runs [2]story.RunRecord
+	for i, t := range []*Branch{other, s.updateCurrentBranch()} {
+		seen := t.Report
 		if end := max(other.End, s.Current.End); t.End < end {
-			longer := s.play(nil, t.Acts, end)
+			longer := s.replay(nil, t.Actions, end)
 			defer longer.close()
 			seen = longer.Report()
 		}
@@ -149,6 +151,6 @@ func (s *Session) Compare(other *Try, width int) string {
 		runs[i].Source = []string{"the other try:  ", "this try:  "}[i] + t.String()
 	}
 	var out bytes.Buffer
-	story.CompareText(&out, story.Compare(&runs[0], &runs[1]), story.Style{Width: width})
+	story.WriteComparison(&out, story.Compare(&runs[0], &runs[1]), story.Style{Width: width})
 	return out.String()
 }

@@ -20,6 +20,6 @@ func Version() string {
 func SavedBy() string { return "ksim " + Version() }
 
 // VersionMismatchWarning returns the warning for a file that was saved by a different version of ksim.
-func Differs(savedBy string) string {
+func VersionMismatchWarning(savedBy string) string {
 	return fmt.Sprintf("saved by %s, but this is %s: times and results may differ", printable.Line(savedBy), SavedBy())
 }

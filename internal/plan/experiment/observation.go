@@ -18,57 +18,57 @@ import (
 
 // Observation holds the Events, step times and probe results collected from a real or simulated cluster.
 type Observation struct {
-	events    []*series
-	byName    map[string]*series
-	marks     map[string]*mark    // keyed by step ID
-	probes    map[string][]sample // keyed by probe name
-	machines  map[string]string   // maps real machine names to the names used in the timeline
-	hasEvents bool                // true if an events file was read, even one with an empty list
+	events    []*eventSeries
+	byName    map[string]*eventSeries
+	marks     map[string]*stepMark     // keyed by step ID
+	probes    map[string][]probeSample // keyed by probe name
+	machines  map[string]string        // maps real machine names to the names used in the timeline
+	hasEvents bool                     // true if an events file was read, even one with an empty list
 }
 
 // NewObservation returns an empty observation.
 func NewObservation() *Observation {
-	return &Observation{byName: map[string]*series{}, marks: map[string]*mark{}, probes: map[string][]sample{},
+	return &Observation{byName: map[string]*eventSeries{}, marks: map[string]*stepMark{}, probes: map[string][]probeSample{},
 		machines: map[string]string{}}
 }
 
-type object struct{ Kind, Namespace, Name string }
+type objectRef struct{ Kind, Namespace, Name string }
 
 // eventSeries represents one Event object. Kubernetes counts repeated occurrences in a single Event and keeps only the
 // first and the last timestamp.
-type series struct {
+type eventSeries struct {
 	kind   string
-	object object
+	object objectRef
 	times  []time.Time // the known occurrence times, in order
 	count  int
 	exact  bool // true if the times have sub-second precision
 }
 
 // stepMark records when a step was performed and which machines it affected.
-type mark struct {
-	at       time.Time
-	machines []string
-	from     string // the log file or flag that the mark came from
+type stepMark struct {
+	at         time.Time
+	machines   []string
+	sourceFile string // the log file or flag that the mark came from
 }
 
 // probeSample is the result of one probe request.
-type sample struct {
-	sent time.Time
-	took time.Duration
-	ok   bool
+type probeSample struct {
+	sent    time.Time
+	latency time.Duration
+	ok      bool
 }
 
 // eventDocument decodes any form in which kubectl prints Events: a list, a watch event, or a single core/v1 or
 // events.k8s.io Event.
-type document struct {
+type eventDocument struct {
 	Kind     string
-	Items    []document
-	Object   *document
+	Items    []eventDocument
+	Object   *eventDocument
 	Metadata struct {
 		Namespace, Name, UID string
 		CreationTimestamp    time.Time
 	}
-	InvolvedObject, Regarding                         object
+	InvolvedObject, Regarding                         objectRef
 	Reason, Message, Note                             string
 	Source, DeprecatedSource                          struct{ Component string }
 	ReportingComponent, ReportingController           string
@@ -81,15 +81,15 @@ type document struct {
 	}
 }
 
-const wantedInput = "want what kubectl get events -A -o json prints, or a log of probes"
+const inputFormatHint = "want what kubectl get events -A -o json prints, or a log of probes"
 
 // logStartPattern recognizes an experiment log: its first non-comment line starts with a timestamp.
-var logBegins = regexp.MustCompile(`^(\s*#.*\n)*\s*\d`)
+var logStartPattern = regexp.MustCompile(`^(\s*#.*\n)*\s*\d`)
 
 // Read parses data, which is either kubectl's Event output or an experiment log, and adds it to the observation. file
 // is used in error messages.
 func (o *Observation) Read(file string, data []byte) error {
-	if logBegins.Match(data) {
+	if logStartPattern.Match(data) {
 		return o.readLog(file, string(data))
 	}
 	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(data), 4096)
@@ -109,13 +109,13 @@ func (o *Observation) Read(file string, data []byte) error {
 		}
 		read++
 		if err != nil {
-			return fmt.Errorf("%s: document %d: %w; %s", file, read, err, wantedInput)
+			return fmt.Errorf("%s: document %d: %w; %s", file, read, err, inputFormatHint)
 		}
 	}
 }
 
 func (o *Observation) addJSON(raw []byte) error {
-	var d document
+	var d eventDocument
 	var into any = &d
 	if raw[0] == '[' {
 		d.Kind, into = "List", &d.Items
@@ -128,7 +128,7 @@ func (o *Observation) addJSON(raw []byte) error {
 	return o.add(&d)
 }
 
-func (o *Observation) add(d *document) error {
+func (o *Observation) add(d *eventDocument) error {
 	if d.Object != nil {
 		return o.add(d.Object)
 	}
@@ -150,10 +150,10 @@ func (o *Observation) add(d *document) error {
 		return fmt.Errorf("the event %s of %s has no time", d.Reason, about.Name)
 	}
 	about.Namespace = cmp.Or(about.Namespace, d.Metadata.Namespace, "default")
-	s := series{object: about, times: []time.Time{first}, count: max(d.Count, d.DeprecatedCount, d.Series.Count, 1),
+	s := eventSeries{object: about, times: []time.Time{first}, count: max(d.Count, d.DeprecatedCount, d.Series.Count, 1),
 		exact: first.Nanosecond() != 0, kind: eventName(d.Reason, cmp.Or(d.Message, d.Note),
 			cmp.Or(d.Source.Component, d.DeprecatedSource.Component, d.ReportingComponent, d.ReportingController))}
-	if last.Sub(first) >= resolution {
+	if last.Sub(first) >= timestampResolution {
 		s.times = append(s.times, last)
 	}
 	o.merge(fmt.Sprint(d.Metadata.Name, d.Reason, about, first), s)
@@ -161,7 +161,7 @@ func (o *Observation) add(d *document) error {
 }
 
 // merge adds one version of an Event object, combining it with any earlier versions of the same name.
-func (o *Observation) merge(name string, s series) {
+func (o *Observation) merge(name string, s eventSeries) {
 	switch known := o.byName[name]; {
 	case s.kind == "":
 	case known == nil:
@@ -174,11 +174,11 @@ func (o *Observation) merge(name string, s series) {
 }
 
 // addMark records when a step was performed. If the step is recorded several times, the earliest time is kept.
-func (o *Observation) mark(id string, m mark) {
+func (o *Observation) addMark(id string, m stepMark) {
 	if known := o.marks[id]; known != nil {
 		m.machines = append(m.machines, known.machines...)
 		if known.at.Before(m.at) {
-			m.at, m.from = known.at, known.from
+			m.at, m.sourceFile = known.at, known.sourceFile
 		}
 	}
 	o.marks[id] = &m
@@ -186,7 +186,7 @@ func (o *Observation) mark(id string, m mark) {
 
 // ParseTime parses a Unix timestamp in seconds, such as 1773478920.25, or an RFC 3339 time, such as
 // 2026-03-14T09:02:00Z.
-func ReadTime(text string) (time.Time, error) {
+func ParseTime(text string) (time.Time, error) {
 	if since, err := time.ParseDuration(text + "s"); err == nil && !strings.ContainsAny(text, "hmnu") {
 		return time.Unix(0, 0).Add(since).UTC(), nil
 	}
@@ -210,7 +210,7 @@ func (o *Observation) readLog(file, text string) error {
 }
 
 func (o *Observation) readLine(file string, words []string) error {
-	at, err := ReadTime(words[0])
+	at, err := ParseTime(words[0])
 	if err != nil {
 		return err
 	}
@@ -220,11 +220,11 @@ func (o *Observation) readLine(file string, words []string) error {
 		if err != nil {
 			return fmt.Errorf("%q is not a number of seconds", words[4])
 		}
-		o.probes[words[2]] = append(o.probes[words[2]], sample{at, took, words[3] == "ok"})
+		o.probes[words[2]] = append(o.probes[words[2]], probeSample{at, took, words[3] == "ok"})
 	case n == 4 && words[1] == "machine":
 		o.machines[words[3]] = words[2]
 	case n >= 3 && (words[1] == "fault" || words[1] == "step") && isNumber(words[2]):
-		o.mark(words[1]+" "+words[2], mark{at, words[3:], file})
+		o.addMark(words[1]+" "+words[2], stepMark{at, words[3:], file})
 	default:
 		return fmt.Errorf("%q; want a time and then one of: probe NAME ok|failed SECONDS, fault N [HOST...], step N, "+
 			"machine NAME HOST", strings.Join(words, " "))
@@ -238,33 +238,33 @@ func isNumber(word string) bool {
 }
 
 // timestampResolution is the precision of most Event timestamps.
-const resolution = time.Second
+const timestampResolution = time.Second
 
 // stepTime is the time at which a step was performed in an observation.
-type phase struct {
-	at    time.Time
-	slack time.Duration // the maximum error of the step's time
+type stepTime struct {
+	at          time.Time
+	uncertainty time.Duration // the maximum error of the step's time
 }
 
 // eventKey matches observed Events to timeline entries by step, event kind and subject.
-type key struct {
-	step      int
-	event, of string
+type eventKey struct {
+	step           int
+	event, subject string
 }
 
 // firstOccurrences returns, for each step, event kind and subject, the time of the first such Event after that step.
 // Events later than end are ignored.
-func (o *Observation) firsts(n names, phases []phase, end time.Time) map[key]time.Time {
-	firsts := map[key]time.Time{}
+func (o *Observation) firstOccurrences(n subjectMapper, phases []stepTime, end time.Time) map[eventKey]time.Time {
+	firsts := map[eventKey]time.Time{}
 	for _, s := range o.events {
 		of := n.subjectOf(s.object)
 		for _, at := range s.times {
-			k, latest := key{-1, s.kind, of}, at
+			k, latest := eventKey{-1, s.kind, of}, at
 			if !s.exact {
-				latest = at.Add(resolution - 1)
+				latest = at.Add(timestampResolution - 1)
 			}
 			for i, p := range phases {
-				if !latest.Before(p.at.Add(-p.slack)) && (k.step < 0 || p.at.After(phases[k.step].at)) {
+				if !latest.Before(p.at.Add(-p.uncertainty)) && (k.step < 0 || p.at.After(phases[k.step].at)) {
 					k.step = i
 				}
 			}
@@ -287,22 +287,22 @@ const (
 // probeMetrics computes the metrics of a probe between from and to. Latency percentiles are relative to the median
 // latency before time zero, which cancels out the probe's own overhead. The percentiles are omitted if no request
 // succeeded, and the result is nil if no request was sent.
-func (o *Observation) figures(probe string, zero, from, to time.Time) map[string]time.Duration {
+func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[string]time.Duration {
 	var before, during []time.Duration
 	answers := []time.Time{from}
 	ends := from
 	failed := from
 	for _, s := range o.probes[probe] {
-		answered := s.sent.Add(s.took)
-		ends = later(ends, s.sent)
+		answered := s.sent.Add(s.latency)
+		ends = maxTime(ends, s.sent)
 		if s.ok && answered.Before(zero) {
-			before = append(before, s.took)
+			before = append(before, s.latency)
 		}
 		switch {
 		case s.ok && answered.After(from) && answered.Before(to):
-			during, answers = append(during, s.took), append(answers, answered)
+			during, answers = append(during, s.latency), append(answers, answered)
 		case !s.ok && s.sent.Before(to):
-			failed = later(failed, s.sent)
+			failed = maxTime(failed, s.sent)
 		}
 	}
 	if !ends.After(from) {
@@ -324,7 +324,7 @@ func (o *Observation) figures(probe string, zero, from, to time.Time) map[string
 	return figures
 }
 
-func later(a, b time.Time) time.Time {
+func maxTime(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}

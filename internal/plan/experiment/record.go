@@ -21,12 +21,12 @@ import (
 // Recording is the Observation of a simulated run, together with the commands that the scenario's steps executed.
 type Recording struct {
 	*Observation
-	scenario   *scenario.Scenario
-	result     *runner.Result
-	start, end time.Time
-	commands   []*command
-	workloads  []string
-	written    []*corev1.Event // every version of every Event written during the run
+	scenario      *scenario.Scenario
+	result        *runner.Result
+	start, end    time.Time
+	commands      []*command
+	workloads     []string
+	eventVersions []*corev1.Event // every version of every Event written during the run
 }
 
 // command is a shell command that a scenario step executed, after word expansion.
@@ -36,15 +36,15 @@ type command struct {
 	machine string // the machine on which the command ran
 	text    string
 	args    []string
-	fault   string // the fault ID, such as "fault 2", or "" if the command is not a fault
+	faultID string // the fault ID, such as "fault 2", or "" if the command is not a fault
 }
 
 // Record runs a scenario and observes it in the same way that the experiment script observes a real cluster.
 func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	r := &Recording{Observation: NewObservation()}
-	options.Quiet = true
-	options.Probed = func(name string, sent, took time.Duration, ok bool) {
-		r.probes[name] = append(r.probes[name], sample{r.start.Add(sent), took, ok})
+	options.OmitEvents = true
+	options.OnProbeResult = func(name string, sent, took time.Duration, ok bool) {
+		r.probes[name] = append(r.probes[name], probeSample{r.start.Add(sent), took, ok})
 	}
 	probed := *s
 	probed.Traffic = slices.Clone(s.Traffic)
@@ -65,33 +65,33 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 	for _, m := range s.Spec.Machines() {
 		run.Cluster.Machine(m.Name).OnBoot(func() { boots[m.Name] = append(boots[m.Name], now()) })
 	}
-	r.noteWorkloads(world)
+	r.recordWorkloads(world)
 	_, position, _ := world.Since(api.Events, 0)
-	for seen := world.Changes().Of[truth.Events]; !run.Ended(); {
+	for seen := world.Changes().ByInput[truth.Events]; !run.Ended(); {
 		if err := run.Step(); err != nil {
 			return nil, err
 		}
-		if changes := world.Changes().Of[truth.Events]; changes != seen {
-			seen, position = changes, r.watch(world, position, now())
+		if changes := world.Changes().ByInput[truth.Events]; changes != seen {
+			seen, position = changes, r.recordEvents(world, position, now())
 		}
 	}
-	r.noteWorkloads(world)
+	r.recordWorkloads(world)
 	r.result = run.Finish()
 	r.end = r.start.Add(time.Duration(r.result.Duration))
-	r.noteCommands(run.Kernel, boots)
+	r.recordCommands(run.Kernel, boots)
 	return r, nil
 }
 
 // recordEvents records the Events written since the given position in the change history, and returns the new position.
-func (r *Recording) watch(world truth.World, position uint64, now time.Time) uint64 {
+func (r *Recording) recordEvents(world truth.World, position uint64, now time.Time) uint64 {
 	changes, position, _ := world.Since(api.Events, position) // a history gap can be ignored: an etcd restore adds no new Events
 	for _, change := range changes {
-		e, is := change.Is.(*corev1.Event)
+		e, is := change.New.(*corev1.Event)
 		if !is {
 			continue
 		}
-		r.written = append(r.written, e)
-		at := later(e.LastTimestamp.Time, e.EventTime.Time)
+		r.eventVersions = append(r.eventVersions, e)
+		at := maxTime(e.LastTimestamp.Time, e.EventTime.Time)
 		if e.Series != nil {
 			at = e.Series.LastObservedTime.Time
 		}
@@ -99,20 +99,20 @@ func (r *Recording) watch(world truth.World, position uint64, now time.Time) uin
 		// occurrence, or from the current time, since a repeat is usually written immediately.
 		nanos, _ := strconv.ParseInt(e.Name[strings.LastIndexByte(e.Name, '.')+1:], 16, 64)
 		for _, exact := range []time.Time{time.Unix(0, nanos), now} {
-			if exact.Truncate(resolution).Equal(at) {
+			if exact.Truncate(timestampResolution).Equal(at) {
 				at = exact
 			}
 		}
 		about := e.InvolvedObject
-		r.merge(e.Namespace+"/"+e.Name, series{kind: eventName(e.Reason, e.Message, e.Source.Component),
-			object: object{about.Kind, about.Namespace, about.Name}, times: []time.Time{at}, exact: true})
+		r.merge(e.Namespace+"/"+e.Name, eventSeries{kind: eventName(e.Reason, e.Message, e.Source.Component),
+			object: objectRef{about.Kind, about.Namespace, about.Name}, times: []time.Time{at}, exact: true})
 	}
 	return position
 }
 
 // recordWorkloads records the workloads that currently have pods. It skips static pods, probe pods, and Job pods, which
 // start and finish on their own.
-func (r *Recording) noteWorkloads(world truth.World) {
+func (r *Recording) recordWorkloads(world truth.World) {
 	for _, o := range world.Objects(api.Pods) {
 		pod := o.(*corev1.Pod)
 		name, owner := pod.Name, metav1.GetControllerOf(pod)
@@ -130,13 +130,13 @@ func (r *Recording) noteWorkloads(world truth.World) {
 
 // recordCommands extracts the steps' commands from the trace and marks steps and faults as the script's log does. A
 // "fault start" is marked at the end of the first boot, because ksim cannot know how long a real machine takes to boot.
-func (r *Recording) noteCommands(k *sim.Kernel, boots map[string][]time.Time) {
+func (r *Recording) recordCommands(k *sim.Kernel, boots map[string][]time.Time) {
 	from, faults := map[sim.EventID]*command{}, 0
 	for i, step := range r.result.Steps {
 		from[step.Event] = &command{step: i}
-		r.mark(stepID(i), mark{at: r.start.Add(step.T)})
+		r.addMark(stepID(i), stepMark{at: r.start.Add(step.T)})
 	}
-	for _, e := range k.Trace().Told() {
+	for _, e := range k.Trace().StoryEvents() {
 		c, at := from[e.Cause], k.Wall(e.T)
 		if c == nil || e.Level != sim.Fault || from[e.Seq] != nil {
 			continue
@@ -149,17 +149,17 @@ func (r *Recording) noteCommands(k *sim.Kernel, boots map[string][]time.Time) {
 			r.commands = append(r.commands, c)
 			if e.Object == "command/fault" {
 				faults++
-				c.fault = fmt.Sprintf("fault %d", faults)
-				r.mark(c.fault, mark{at: at})
+				c.faultID = fmt.Sprintf("fault %d", faults)
+				r.addMark(c.faultID, stepMark{at: at})
 			}
-		case hit && c.fault != "" && at.Equal(c.at):
+		case hit && c.faultID != "" && at.Equal(c.at):
 			if i := slices.IndexFunc(boots[machine], at.Before); i >= 0 && e.Reason == "MachineStarted" {
 				at = boots[machine][i]
-				if r.marks[c.fault].machines == nil {
-					delete(r.marks, c.fault)
+				if r.marks[c.faultID].machines == nil {
+					delete(r.marks, c.faultID)
 				}
 			}
-			r.mark(c.fault, mark{at: at, machines: []string{machine}})
+			r.addMark(c.faultID, stepMark{at: at, machines: []string{machine}})
 		}
 		from[e.Seq] = c
 	}

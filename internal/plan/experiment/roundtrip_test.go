@@ -18,9 +18,9 @@ import (
 	"ksim/internal/thorough"
 )
 
-var measured = flag.String("scenarios", "", "with -run FalseAlarms: the built-in scenarios to measure, with commas")
+var scenariosFlag = flag.String("scenarios", "", "with -run FalseAlarms: the built-in scenarios to measure, with commas")
 
-func builtin(t *testing.T, name string, params ...scenario.Param) *scenario.Scenario {
+func builtinScenario(t *testing.T, name string, params ...scenario.Param) *scenario.Scenario {
 	from, err := scenario.Builtin(name)
 	require.NoError(t, err)
 	s, err := scenario.Parse(from, params...)
@@ -39,7 +39,7 @@ func record(t *testing.T, s *scenario.Scenario, first, count int) (runs []*Recor
 
 // predictedTimeline predicts a timeline from runs and round-trips it through its text form, as "ksim verify" would read
 // it.
-func expectedOf(t *testing.T, runs []*Recording) *Timeline {
+func predictedTimeline(t *testing.T, runs []*Recording) *Timeline {
 	predicted, err := Predict("test", runs)
 	require.NoError(t, err)
 	read, err := ReadTimeline("x.sh", []byte(predicted.comments()))
@@ -49,8 +49,8 @@ func expectedOf(t *testing.T, runs []*Recording) *Timeline {
 
 // observeViaFiles serializes a run into the files that the experiment script would collect, and parses them into an
 // Observation.
-func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
-	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.written})
+func observeViaFiles(t *testing.T, r *Recording, withLog bool) *Observation {
+	events, err := json.Marshal(map[string]any{"kind": "List", "items": r.eventVersions})
 	require.NoError(t, err)
 	var log strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(r.marks)) {
@@ -63,7 +63,7 @@ func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 				outcome = "ok"
 			}
 			fmt.Fprintf(&log, "%d.%06d probe %s %s %.6f\n", s.sent.Unix(), s.sent.Nanosecond()/1000, name,
-				outcome, s.took.Seconds())
+				outcome, s.latency.Seconds())
 		}
 	}
 	o := NewObservation()
@@ -74,7 +74,7 @@ func asFiles(t *testing.T, r *Recording, withLog bool) *Observation {
 	return o
 }
 
-func failed(r *Report) (rows []string) {
+func failedRows(r *Report) (rows []string) {
 	for _, row := range r.Entries {
 		if row.Failed {
 			rows = append(rows, oneLine(fmt.Sprint(row.Event, " ", row.Of, " ", row.Probe, " ", row.Figure, " ", row.Verdict)))
@@ -87,10 +87,10 @@ func failed(r *Report) (rows []string) {
 // every run that did not pass.
 func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]string) {
 	for i, r := range runs {
-		report, err := Verify(expectedOf(t, slices.Delete(slices.Clone(runs), i, i+1)), asFiles(t, r, withLog), Hints{})
+		report, err := Verify(predictedTimeline(t, slices.Delete(slices.Clone(runs), i, i+1)), observeViaFiles(t, r, withLog), VerifyOptions{})
 		require.NoError(t, err)
 		if report.Verdict != runner.Pass {
-			alarms = append(alarms, failed(report))
+			alarms = append(alarms, failedRows(report))
 		}
 	}
 	return alarms
@@ -99,18 +99,18 @@ func falseAlarms(t *testing.T, runs []*Recording, withLog bool) (alarms [][]stri
 // TestFalseAlarms prints how often a timeline built from the default number of seeds rejects one additional simulated
 // run.
 func TestFalseAlarms(t *testing.T) {
-	if *measured == "" {
+	if *scenariosFlag == "" {
 		t.Skip("it takes about ten seconds for each of -scenarios")
 	}
-	for name := range strings.SplitSeq(*measured, ",") {
-		alarms := falseAlarms(t, record(t, builtin(t, name), 1, Seeds+1), true)
-		fmt.Printf("%s: %d of %d %q\n", name, len(alarms), Seeds+1, alarms)
+	for name := range strings.SplitSeq(*scenariosFlag, ",") {
+		alarms := falseAlarms(t, record(t, builtinScenario(t, name), 1, DefaultSeeds+1), true)
+		fmt.Printf("%s: %d of %d %q\n", name, len(alarms), DefaultSeeds+1, alarms)
 	}
 }
 
 // TestRunMatchesTimelineUnlessSettingDiffers checks that a timeline built from a few seeds accepts runs with other
 // seeds, rejects runs of a cluster with different settings, and names the setting that differs.
-func TestARunFitsTheTimelineUnlessASettingDiffers(t *testing.T) {
+func TestRunMatchesTimelineUnlessSettingDiffers(t *testing.T) {
 	thorough.Skip(t)
 	const text = `
 ksim: 1
@@ -137,7 +137,7 @@ manifests:
 traffic: [{name: writes, api: write}]
 steps: [{at: 10s, run: fault crash worker-1}]
 `
-	runs := record(t, parsed(t, text), 1, 16)
+	runs := record(t, mustParse(t, text), 1, 16)
 	// Only the runs with the earliest and the latest NodeNotReady may fall outside the range of the other runs.
 	assert.LessOrEqual(t, len(falseAlarms(t, runs, true)), 2)
 	assert.Empty(t, falseAlarms(t, runs, false))
@@ -146,17 +146,17 @@ steps: [{at: 10s, run: fault crash worker-1}]
 		{"tolerated", "30", "TaintManagerEviction workload/default/web late", "tolerationSeconds is about 3"},
 		{"tolerated", "300", "TaintManagerEviction workload/default/web missing", "tolerationSeconds is longer"},
 	} {
-		other := record(t, parsed(t, text, scenario.Param{Name: c.param, Value: c.value}), 100, 1)[0]
-		report, err := Verify(expectedOf(t, runs), asFiles(t, other, true), Hints{})
+		other := record(t, mustParse(t, text, scenario.Param{Name: c.param, Value: c.value}), 100, 1)[0]
+		report, err := Verify(predictedTimeline(t, runs), observeViaFiles(t, other, true), VerifyOptions{})
 		require.NoError(t, err)
 		require.Equal(t, runner.Fail, report.Verdict, c)
-		assert.Equal(t, c.failed, failed(report)[0])
+		assert.Equal(t, c.failed, failedRows(report)[0])
 		first := slices.IndexFunc(report.Entries, func(r Row) bool { return r.Failed })
 		assert.Contains(t, report.Entries[first].Reason, c.reason)
 	}
 }
 
-func parsed(t *testing.T, text string, params ...scenario.Param) *scenario.Scenario {
+func mustParse(t *testing.T, text string, params ...scenario.Param) *scenario.Scenario {
 	s, err := scenario.Parse(scenario.Source{Name: "test.yaml", Data: []byte(text)}, params...)
 	require.NoError(t, err)
 	return s

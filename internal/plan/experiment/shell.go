@@ -20,7 +20,7 @@ import (
 
 var (
 	//go:embed script.sh
-	script string // read-only
+	scriptTemplate string // read-only
 	//go:embed host.sh
 	hostScript string // read-only
 )
@@ -28,56 +28,56 @@ var (
 // Write renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
 // of the scenario that the script cannot reproduce.
 func Write(runs []*Recording, t *Timeline) (string, error) {
-	w := &writer{Recording: runs[0], timeline: t}
+	w := &scriptWriter{Recording: runs[0], timeline: t}
 	for _, r := range runs {
 		w.check(r)
 	}
 	document := w.script()
-	if w.refused != nil {
-		return "", errors.New("  " + strings.Join(w.refused, "\n  "))
+	if w.unsupported != nil {
+		return "", errors.New("  " + strings.Join(w.unsupported, "\n  "))
 	}
 	return document, nil
 }
 
 // scriptWriter translates the first recorded run into a bash script.
-type writer struct {
+type scriptWriter struct {
 	*Recording
-	timeline *Timeline
-	refused  []string
-	caveats  []string // notes on how the real faults differ from the simulated ones
+	timeline    *Timeline
+	unsupported []string
+	caveats     []string // notes on how the real faults differ from the simulated ones
 }
 
-func add(list *[]string, format string, args ...any) {
+func appendUnique(list *[]string, format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(*list, text) {
 		*list = append(*list, text)
 	}
 }
 
-func (w *writer) refuse(step int, format string, args ...any) {
-	add(&w.refused, "%s (%s): %s", stepID(step), oneLine(w.scenario.Steps[step].Name), fmt.Sprintf(format, args...))
+func (w *scriptWriter) reject(step int, format string, args ...any) {
+	appendUnique(&w.unsupported, "%s (%s): %s", stepID(step), oneLine(w.scenario.Steps[step].Name), fmt.Sprintf(format, args...))
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // check records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
 // reproduces differently.
-func (w *writer) check(r *Recording) {
+func (w *scriptWriter) check(r *Recording) {
 	for _, p := range r.result.Traffic {
-		if !observable(&p) {
-			add(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
+		if !isObservable(&p) {
+			appendUnique(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
 		}
 	}
 	for _, c := range r.commands {
 		if len(c.args) > 1 && c.args[0] == "wait" && !regexp.MustCompile(`^(%?\d+|-n)$`).MatchString(c.args[1]) {
-			w.refuse(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
+			w.reject(c.step, "wait TIME and wait until exist only in ksim; use sleep or kubectl wait")
 		}
 		if len(c.args) == 2 && c.args[0] == "ssh" {
-			w.refuse(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
+			w.reject(c.step, "ssh without a command opens a prompt; give the step on: %s instead", c.args[1])
 		}
 		if len(c.args) > 2 && c.args[0] == "ssh" && c.machine == spec.Admin {
 			w.checkHost(c.step, c.args[1])
 		}
-		if c.fault == "" {
+		if c.faultID == "" {
 			continue
 		}
 		f, ok := shell.ParseFault(c.args)
@@ -86,43 +86,43 @@ func (w *writer) check(r *Recording) {
 		}
 		switch {
 		case !ok:
-			w.refuse(c.step, "%s is not a valid fault", c.text)
+			w.reject(c.step, "%s is not a valid fault", c.text)
 		case c.machine != spec.Admin:
-			w.refuse(c.step, "a fault can only be typed on admin, not on %s", c.machine)
+			w.reject(c.step, "a fault can only be typed on admin, not on %s", c.machine)
 		case f.Verb == "lose-disk":
-			w.refuse(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
-		case !strings.Contains(script, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
-			w.refuse(c.step, "fault %s is not supported on real clusters", f.Verb)
+			w.reject(c.step, "fault lose-disk destroys data, and no clean-up could undo that")
+		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
+			w.reject(c.step, "fault %s is not supported on real clusters", f.Verb)
 		case f.Verb == "pause" && !every("@"):
-			w.refuse(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
+			w.reject(c.step, "fault pause of a whole machine needs its hypervisor; pause a component, or isolate the machine")
 		case f.Verb == "slow-link" && slices.Contains(f.Targets, spec.Admin):
-			w.refuse(c.step, "fault slow-link would have to change the network of your workstation")
+			w.reject(c.step, "fault slow-link would have to change the network of your workstation")
 		case f.Verb == "slow-disk" && strings.Contains(c.text, "--p99"):
-			w.refuse(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
+			w.reject(c.step, "fault slow-disk --p99 has no counterpart: strace delays every sync by the same time")
 		case f.Verb == "slow-disk":
-			add(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
+			appendUnique(&w.caveats, "fault slow-disk delays only the syncs of etcd, with strace. It fails on a machine without etcd.")
 		case f.Verb == "reboot":
-			add(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
-				scenario.Duration(f.Length))
+			appendUnique(&w.caveats, "fault reboot takes as long as the machine needs; the timeline assumes --for %s.",
+				scenario.FormatDuration(f.Length))
 		}
 	}
 }
 
 // checkHost rejects an ssh destination that is not the name of a machine, such as the load balancer's address, because
 // the script's ssh wrapper could not resolve it.
-func (w *writer) checkHost(step int, name string) {
+func (w *scriptWriter) checkHost(step int, name string) {
 	if !slices.ContainsFunc(w.scenario.Spec.Machines(), func(m spec.Machine) bool { return m.Name == name }) {
-		w.refuse(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
+		w.reject(step, "ssh %s: in the script, the first word after ssh must be the name of a machine", name)
 	}
 }
 
 // header returns the script's opening comment, which names the scenario and lists the caveats.
-func (w *writer) header() string {
+func (w *scriptWriter) header() string {
 	text := fmt.Sprintf("An experiment for a real cluster, written by ksim from: %s\n", oneLine(w.timeline.Scenario))
 	for _, caveat := range w.caveats {
 		text += "Note: " + caveat + "\n"
 	}
-	return commented(text)
+	return commentOut(text)
 }
 
 // quote quotes a word for use in bash.
@@ -131,7 +131,7 @@ func quote(word string) string {
 	return quoted
 }
 
-func inSeconds(d time.Duration) string { return fmt.Sprint(d.Seconds()) }
+func formatSeconds(d time.Duration) string { return fmt.Sprint(d.Seconds()) }
 
 // hereDocument returns text as a quoted here-document, which bash does not expand.
 func hereDocument(text string) string {
@@ -145,11 +145,11 @@ func hereDocument(text string) string {
 // hostFunction matches a function definition in host.sh.
 var hostFunction = regexp.MustCompile(`(?ms)^(\w+)\(\) \{.*?^\}\n`)
 
-func (w *writer) script() string {
+func (w *scriptWriter) script() string {
 	machines := fmt.Sprintf("# %-14s %-14s %-6s %s", "in ksim", "real name", "zone", "roles")
 	for _, m := range w.scenario.Spec.Machines() {
 		roles := string(m.Role)
-		if m.Member && m.Role != spec.RoleEtcd {
+		if m.RunsEtcd && m.Role != spec.RoleEtcd {
 			roles += ",etcd"
 		}
 		if m.Zone == "" {
@@ -171,17 +171,17 @@ func (w *writer) script() string {
 	}
 	own := w.steps() + w.probeLines() + workloads + "\n\n# ---- On the machines ----\n\n" + strings.TrimSpace(hostScript)
 	return strings.NewReplacer("{{header}}\n", w.header(), "{{timeline}}\n", w.timeline.comments(),
-		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(script)
+		"{{machines}}", machines, "{{scenario}}", own, "{{host functions}}", strings.Join(functions, " ")).Replace(scriptTemplate)
 }
 
 // steps renders the scenario's steps as bash functions. The commands are copied verbatim; the script defines "fault" as
 // a shell function.
-func (w *writer) steps() string {
+func (w *scriptWriter) steps() string {
 	var functions, calls, plan strings.Builder
 	for _, machine := range slices.Sorted(maps.Keys(w.scenario.Files)) {
 		for _, name := range slices.Sorted(maps.Keys(w.scenario.Files[machine])) {
 			if machine != spec.Admin || path.Base(name) != name {
-				add(&w.refused, "files: %s on %s: the script writes files only into its own folder", name, machine)
+				appendUnique(&w.unsupported, "files: %s on %s: the script writes files only into its own folder", name, machine)
 			}
 			fmt.Fprintf(&calls, "  renamed >%s %s", quote(name), hereDocument(w.scenario.Files[machine][name].Text))
 		}
@@ -191,16 +191,16 @@ func (w *writer) steps() string {
 		body, wanted := strings.TrimSpace(s.Run)+"\n", fmt.Sprint(s.Exit.Status)
 		switch {
 		case s.When != "":
-			w.refuse(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
+			w.reject(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
 			return "" // stop here: later steps may not have started
 		case s.Interrupt != nil:
-			w.refuse(i, "interrupt: has no counterpart in a script; use the command timeout")
+			w.reject(i, "interrupt: has no counterpart in a script; use the command timeout")
 		case s.At != nil:
-			fmt.Fprintf(&calls, "  at %s\n", inSeconds(*s.At))
+			fmt.Fprintf(&calls, "  at %s\n", formatSeconds(*s.At))
 		case s.After != nil:
-			fmt.Fprintf(&calls, "  sleep %s\n", inSeconds(*s.After))
+			fmt.Fprintf(&calls, "  sleep %s\n", formatSeconds(*s.After))
 		}
-		fmt.Fprintf(&plan, "%6s  %s\n", scenario.Clock(result.T.Round(time.Second)),
+		fmt.Fprintf(&plan, "%6s  %s\n", scenario.FormatClock(result.T.Round(time.Second)),
 			strings.ReplaceAll(strings.TrimSpace(body), "\n", "\n        "))
 		if s.On != "" && s.On != spec.Admin {
 			w.checkHost(i, s.On)
@@ -218,16 +218,16 @@ func (w *writer) steps() string {
 			quote(oneLine(s.Name)), wanted)
 	}
 	return fmt.Sprintf("%ssteps() {\n%s  at %s\n}\n\nplan() {\n  cat %s}\n\n", &functions, &calls,
-		inSeconds(time.Duration(w.result.Duration)), hereDocument(plan.String()))
+		formatSeconds(time.Duration(w.result.Duration)), hereDocument(plan.String()))
 }
 
-func (w *writer) probeLines() string {
+func (w *scriptWriter) probeLines() string {
 	text := ""
 	for i, p := range w.result.Traffic {
-		if !observable(&p) {
+		if !isObservable(&p) {
 			continue
 		}
-		timeout := inSeconds(w.scenario.Traffic[i].Within())
+		timeout := formatSeconds(w.scenario.Traffic[i].EffectiveTimeout())
 		ask := fmt.Sprintf("ask_%s %s", p.API, timeout)
 		if p.Service != "" {
 			service := p.Service
@@ -237,7 +237,7 @@ func (w *writer) probeLines() string {
 			service = strings.NewReplacer("/", " ", ":", " ").Replace(service)
 			ask = fmt.Sprintf(`ask_url %s "$(service_url %s)"`, timeout, service)
 		}
-		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, quote(p.Name), inSeconds(p.Every), ask)
+		text += fmt.Sprintf("  probe %s %s %s %s\n", p.From, quote(p.Name), formatSeconds(p.Every), ask)
 	}
 	if text == "" {
 		return "probes() { :; }\n\n"

@@ -24,7 +24,7 @@ type Timeline struct {
 	Machines   []string                 `yaml:"machines"`
 	Workloads  []string                 `yaml:"workloads"` // each is namespace/name; Events of other workloads are ignored
 	Steps      []Step                   `yaml:"steps" must:"be there"`
-	Never      []Never                  `yaml:"never"`
+	Never      []ForbiddenEvent         `yaml:"never"`
 	Ends       *time.Duration           `yaml:"ends"` // time since the first step after which Events are ignored
 }
 
@@ -54,23 +54,23 @@ type Entry struct {
 }
 
 // ForbiddenEvent is an Event that must not occur unless a timeline entry expects it.
-type Never struct {
+type ForbiddenEvent struct {
 	Event string `yaml:"event" must:"be there"`
 	Of    string `yaml:"of"` // the event's subject; empty matches any subject
 }
 
 // These marker lines enclose the timeline in the comments of a script or manifest file.
 const (
-	timelineBegins = "# ---- expected timeline ----"
-	timelineEnds   = "# ---- end of the expected timeline ----"
+	timelineStartMarker = "# ---- expected timeline ----"
+	timelineEndMarker   = "# ---- end of the expected timeline ----"
 )
 
-var subject = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|target of fault \d+)$`)
+var subjectPattern = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|target of fault \d+)$`)
 
 // ReadTimeline parses a timeline that is either embedded in the comments of an experiment script or given as a
 // standalone YAML file.
 func ReadTimeline(file string, data []byte) (*Timeline, error) {
-	text, embedded := uncommented(string(data))
+	text, embedded := extractTimeline(string(data))
 	if !embedded && !regexp.MustCompile(`\btimeline"?:`).MatchString(text) {
 		return nil, fmt.Errorf("%s has no expected timeline; want what ksim run --experiment has written, or a YAML "+
 			"file that begins with timeline: 1", file)
@@ -81,20 +81,20 @@ func ReadTimeline(file string, data []byte) (*Timeline, error) {
 		d.Decode(root, t)
 	}
 	if problems.Err() == nil {
-		t.check(d)
+		t.validate(d)
 	}
 	return t, problems.Err()
 }
 
 // extractTimeline returns the timeline embedded in a document's comments. Line and column positions are preserved for
 // error messages.
-func uncommented(document string) (text string, found bool) {
+func extractTimeline(document string) (text string, found bool) {
 	var b strings.Builder
 	inside := false
 	for line := range strings.Lines(document) {
 		switch mark := strings.TrimSpace(line); {
-		case mark == timelineBegins || mark == timelineEnds:
-			inside, found = mark == timelineBegins, true
+		case mark == timelineStartMarker || mark == timelineEndMarker:
+			inside, found = mark == timelineStartMarker, true
 			line = "\n"
 		case inside:
 			line = strings.Replace(line, "#", " ", 1)
@@ -110,16 +110,16 @@ func uncommented(document string) (text string, found bool) {
 }
 
 // validate reports the timeline errors that decoding alone does not catch.
-func (t *Timeline) check(d *source.Decoder) {
-	refuse := func(wrong bool, at any, format string, args ...any) {
-		if wrong {
-			d.Problems.At(d.Place(at), format, args...)
+func (t *Timeline) validate(d *source.Decoder) {
+	refuse := func(invalid bool, at any, format string, args ...any) {
+		if invalid {
+			d.Problems.At(d.NodeOf(at), format, args...)
 		}
 	}
 	checkEvent := func(event, of *string) {
-		refuse(kindOf(*event) < 0, event, "event: unknown event %q%s; allowed: %s", *event,
-			source.Suggest(*event, kindNames()), strings.Join(kindNames(), ", "))
-		refuse(*of != "" && !subject.MatchString(*of), of,
+		refuse(eventKindIndex(*event) < 0, event, "event: unknown event %q%s; allowed: %s", *event,
+			source.Suggest(*event, eventKindNames()), strings.Join(eventKindNames(), ", "))
+		refuse(*of != "" && !subjectPattern.MatchString(*of), of,
 			"of: %q, want node/NAME, lease/NAME, workload/NAMESPACE/NAME or target of fault N", *of)
 	}
 	refuse(t.Format != 1, &t.Format, "timeline: %d, want 1", t.Format)
@@ -153,7 +153,7 @@ func (t *Timeline) check(d *source.Decoder) {
 		checkEvent(&t.Never[i].Event, &t.Never[i].Of)
 	}
 	for i, name := range t.Workloads {
-		refuse(!subject.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)
+		refuse(!subjectPattern.MatchString("workload/"+name), &t.Workloads[i], "workloads: %q, want NAMESPACE/NAME", name)
 	}
 }
 
@@ -185,34 +185,34 @@ func (t *Timeline) comments() string {
 	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 		settings = append(settings, name, t.Settings[name])
 	}
-	say("settings: %s\nmachines: [%s]", flow(settings...), strings.Join(t.Machines, ", "))
+	say("settings: %s\nmachines: [%s]", flowMapping(settings...), strings.Join(t.Machines, ", "))
 	say("workloads: [%s]\nsteps:", strings.Join(t.Workloads, ", "))
 	for _, s := range t.Steps {
-		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Run), scenario.Duration(s.At))
+		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Run), scenario.FormatDuration(s.At))
 		if s.Tolerance > 0 {
-			say("    tolerance: %s", scenario.Duration(s.Tolerance))
+			say("    tolerance: %s", scenario.FormatDuration(s.Tolerance))
 		}
 		if s.Probed != nil {
-			say("    probed: %s", scenario.Duration(*s.Probed))
+			say("    probed: %s", scenario.FormatDuration(*s.Probed))
 		}
 		if len(s.Expect) > 0 {
 			say("    expect:")
 		}
 		for _, e := range s.Expect {
-			say("      - %s", flow("id", e.ID, "event", e.Event, "of", e.Of, "after", e.After, "in", e.In, "probe",
+			say("      - %s", flowMapping("id", e.ID, "event", e.Event, "of", e.Of, "after", e.After, "in", e.In, "probe",
 				e.Probe, "figure", e.Figure, "is", e.Is, "tolerance", e.Tolerance, "optional", e.Optional))
 		}
 	}
 	say("never:")
 	for _, n := range t.Never {
-		say("  - %s", flow("event", n.Event, "of", n.Of))
+		say("  - %s", flowMapping("event", n.Event, "of", n.Of))
 	}
-	say("ends: %s", scenario.Duration(*t.Ends))
-	return timelineBegins + "\n" + commented(b.String()) + timelineEnds + "\n"
+	say("ends: %s", scenario.FormatDuration(*t.Ends))
+	return timelineStartMarker + "\n" + commentOut(b.String()) + timelineEndMarker + "\n"
 }
 
 // flowMapping formats key-value pairs as a single-line YAML flow mapping, omitting unset values.
-func flow(pairs ...any) string {
+func flowMapping(pairs ...any) string {
 	var fields []string
 	for pair := range slices.Chunk(pairs, 2) {
 		value := pair[1]
@@ -223,7 +223,7 @@ func flow(pairs ...any) string {
 			}
 		}
 		if d, is := value.(time.Duration); is {
-			value = scenario.Duration(d)
+			value = scenario.FormatDuration(d)
 		}
 		if value != "" && value != false {
 			fields = append(fields, fmt.Sprintf("%s: %v", pair[0], value))
@@ -233,7 +233,7 @@ func flow(pairs ...any) string {
 }
 
 // commentOut turns each line of text into a bash or YAML comment.
-func commented(text string) string {
+func commentOut(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
 		b.WriteString(strings.TrimSpace("# "+line) + "\n")

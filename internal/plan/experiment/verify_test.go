@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const byHand = `timeline: 1
+const handwrittenTimeline = `timeline: 1
 settings: {node-monitor-grace-period: 50s}
 machines: [worker-1, worker-2]
 workloads: [default/agent]
@@ -24,21 +24,21 @@ steps:
 never: [{event: TaintManagerEviction}, {event: NodeNotReady}]
 `
 
-var nine = time.Date(2026, 3, 14, 9, 0, 0, 0, time.UTC)
+var baseTime = time.Date(2026, 3, 14, 9, 0, 0, 0, time.UTC)
 
-func stamp(second int) string {
-	return nine.Add(time.Duration(second) * time.Second).Format(time.RFC3339)
+func timestampAt(second int) string {
+	return baseTime.Add(time.Duration(second) * time.Second).Format(time.RFC3339)
 }
 
 // eventJSON returns a core/v1 Event as JSON. about identifies the involved object as kind/name.
-func event(second int, reason, about string) string {
+func eventJSON(second int, reason, about string) string {
 	kind, name, _ := strings.Cut(about, "/")
 	return fmt.Sprintf(`{"kind": "Event", "metadata": {"name": "%s.%d", "namespace": "default"}, "reason": %q,
 "eventTime": null, "involvedObject": {"kind": %q, "name": %q}, "firstTimestamp": %q, "lastTimestamp": %[6]q}`,
-		name, second, reason, kind, name, stamp(second))
+		name, second, reason, kind, name, timestampAt(second))
 }
 
-func verified(t *testing.T, timeline string, hints Hints, files ...string) *Report {
+func mustVerify(t *testing.T, timeline string, hints VerifyOptions, files ...string) *Report {
 	expected, err := ReadTimeline("x.yaml", []byte(timeline))
 	require.NoError(t, err)
 	seen := NewObservation()
@@ -50,7 +50,7 @@ func verified(t *testing.T, timeline string, hints Hints, files ...string) *Repo
 	return report
 }
 
-func verdicts(r *Report) string {
+func summarizeVerdicts(r *Report) string {
 	var all []string
 	for _, row := range r.Entries {
 		all = append(all, strings.NewReplacer(AsExpected, "ok", NotChecked, "-").Replace(row.Verdict))
@@ -59,15 +59,15 @@ func verdicts(r *Report) string {
 }
 
 func TestVerdicts(t *testing.T) {
-	log := stamp(0) + " fault 1\n"
+	log := timestampAt(0) + " fault 1\n"
 	answers := func(seconds ...int) (text string) {
 		for _, second := range seconds {
-			text += stamp(second) + " probe web ok 0.01\n"
+			text += timestampAt(second) + " probe web ok 0.01\n"
 		}
 		return log + text
 	}
-	node := func(second int, name string) string { return event(second, notReady, "Node/"+name) }
-	gone := func(second int, pod string) string { return event(second, eviction, "Pod/"+pod) }
+	node := func(second int, name string) string { return eventJSON(second, reasonNodeNotReady, "Node/"+name) }
+	gone := func(second int, pod string) string { return eventJSON(second, reasonTaintEviction, "Pod/"+pod) }
 	const web = "web-dd66dcbb7-xbsgn"
 	lost, evicted := node(50, "worker-1"), gone(350, web)
 	for name, c := range map[string]struct{ events, log, want string }{ // any order: each test case is independent
@@ -87,54 +87,54 @@ func TestVerdicts(t *testing.T) {
 		if c.log != "" {
 			files = append(files, c.log)
 		}
-		assert.Equal(t, c.want, verdicts(verified(t, byHand, Hints{}, files...)), name)
+		assert.Equal(t, c.want, summarizeVerdicts(mustVerify(t, handwrittenTimeline, VerifyOptions{}, files...)), name)
 	}
 	assert.Equal(t, "pass: ok, -, absent, -, ok, ok",
-		verdicts(verified(t, byHand, Hints{Start: nine, Until: new(2 * time.Minute)}, lost)))
-	assert.Contains(t, verified(t, byHand, Hints{}, log, node(36, "worker-1")).Entries[0].Reason,
+		summarizeVerdicts(mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime, Until: new(2 * time.Minute)}, lost)))
+	assert.Contains(t, mustVerify(t, handwrittenTimeline, VerifyOptions{}, log, node(36, "worker-1")).Entries[0].Reason,
 		"node-monitor-grace-period is between 31.0s and 47.0s, not 50s")
 }
 
-func TestAnEmptyListOfEventsProvesNothing(t *testing.T) {
-	expected, err := ReadTimeline("x.yaml", []byte(byHand))
+func TestEmptyEventListCannotBeVerified(t *testing.T) {
+	expected, err := ReadTimeline("x.yaml", []byte(handwrittenTimeline))
 	require.NoError(t, err)
 	seen := NewObservation()
 	require.NoError(t, seen.Read("file", []byte(`{"kind": "List", "items": []}`)))
-	_, err = Verify(expected, seen, Hints{Start: nine, Until: new(time.Second)})
+	_, err = Verify(expected, seen, VerifyOptions{Start: baseTime, Until: new(time.Second)})
 	assert.ErrorContains(t, err, "nothing can be checked")
 }
 
-func TestATimeZeroAfterAllEventsGetsANote(t *testing.T) {
-	lost := event(50, "NodeNotReady", "Node/worker-1")
-	assert.Contains(t, fmt.Sprint(verified(t, byHand, Hints{Start: nine.Add(2 * time.Hour)}, lost).Notes),
+func TestTimeZeroAfterAllEventsAddsNote(t *testing.T) {
+	lost := eventJSON(50, "NodeNotReady", "Node/worker-1")
+	assert.Contains(t, fmt.Sprint(mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime.Add(2 * time.Hour)}, lost).Notes),
 		"is 1h59m10s older than time zero")
-	assert.Empty(t, verified(t, byHand, Hints{Start: nine}, lost).Notes)
+	assert.Empty(t, mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, lost).Notes)
 }
 
-func TestEveryFormOfEventsIsRead(t *testing.T) {
-	lost := event(50, "NodeNotReady", "Node/worker-1")
+func TestReadAcceptsAllEventFormats(t *testing.T) {
+	lost := eventJSON(50, "NodeNotReady", "Node/worker-1")
 	for _, text := range []string{
 		lost, "[" + lost + "]", `{"kind": "List", "items": [` + lost + "]}",
 		`{"type": "ADDED", "object": ` + lost + "}\n" + lost,
 		"---\nkind: Event\nreason: NodeNotReady\ninvolvedObject: {kind: Node, name: worker-1}\nlastTimestamp: " +
-			stamp(50) + "\n---\n",
+			timestampAt(50) + "\n---\n",
 		`{"apiVersion": "events.k8s.io/v1", "reason": "NodeNotReady", "regarding": {"kind": "Node", "name": "worker-1"},
-		  "deprecatedFirstTimestamp": "` + stamp(-500) + `", "deprecatedLastTimestamp": "` + stamp(50) + `",
+		  "deprecatedFirstTimestamp": "` + timestampAt(-500) + `", "deprecatedLastTimestamp": "` + timestampAt(50) + `",
 		  "deprecatedCount": 2}`,
 		`{"reason": "NodeNotReady", "regarding": {"kind": "Node", "name": "worker-1"},
 		  "eventTime": "2026-03-14T08:00:00.000001Z",
 		  "series": {"count": 2, "lastObservedTime": "2026-03-14T09:00:50.000000Z"}}`,
 	} {
-		assert.Equal(t, seconds(new(50*time.Second)), verified(t, byHand, Hints{Start: nine}, text).Entries[0].Observed, text)
+		assert.Equal(t, seconds(new(50*time.Second)), mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, text).Entries[0].Observed, text)
 	}
 	// An aggregated Event with count 3 has no timestamp for its second occurrence, so the first occurrence after the step
 	// is unknown.
 	merged := `{"reason": "NodeNotReady", "involvedObject": {"kind": "Node", "name": "worker-1"}, "count": 3,
-	  "firstTimestamp": "` + stamp(-500) + `", "lastTimestamp": "` + stamp(200) + `"}`
-	assert.Equal(t, NotChecked, verified(t, byHand, Hints{Start: nine}, merged).Entries[0].Verdict)
+	  "firstTimestamp": "` + timestampAt(-500) + `", "lastTimestamp": "` + timestampAt(200) + `"}`
+	assert.Equal(t, NotChecked, mustVerify(t, handwrittenTimeline, VerifyOptions{Start: baseTime}, merged).Entries[0].Verdict)
 }
 
-func TestMistakesAreToldWithTheirPlace(t *testing.T) {
+func TestErrorsIncludeFilePosition(t *testing.T) {
 	for _, c := range []struct{ from, to, said string }{
 		{"event: NodeNotReady, of", "event: NodeNotRedy, of", `x.sh:10:29: event: unknown event "NodeNotRedy"`},
 		{"after: lost", "after: gone", `x.sh:11:87: after: no other event has the id "gone"`},
@@ -143,19 +143,19 @@ func TestMistakesAreToldWithTheirPlace(t *testing.T) {
 		{"optional:", "maybe:", "x.sh:12:"},
 	} {
 		var text strings.Builder
-		for line := range strings.Lines(strings.Replace(byHand, c.from, c.to, 1)) {
+		for line := range strings.Lines(strings.Replace(handwrittenTimeline, c.from, c.to, 1)) {
 			text.WriteString("# " + line)
 		}
-		_, err := ReadTimeline("x.sh", []byte("#!/bin/bash\n"+timelineBegins+"\n"+text.String()+timelineEnds+"\necho\n"))
+		_, err := ReadTimeline("x.sh", []byte("#!/bin/bash\n"+timelineStartMarker+"\n"+text.String()+timelineEndMarker+"\necho\n"))
 		assert.ErrorContains(t, err, c.said)
 	}
 	for text, said := range map[string]string{ // any order: each test case is independent
-		"":                                   "it is empty",
-		"LAST SEEN  TYPE  REASON\n":          "it is text",
-		`{"items": [{"kind": "Pod"}]}`:       "item 1: this Pod is not an Event",
-		"1773478920 probe web fine 0.1\n":    "file:1:",
-		"1773478920 step 1\nnoon step 2\n":   `file:2: "noon" is not a time`,
-		event(1, "Killing", "Pod/a") + `{"k`: "document 2",
+		"":                                       "it is empty",
+		"LAST SEEN  TYPE  REASON\n":              "it is text",
+		`{"items": [{"kind": "Pod"}]}`:           "item 1: this Pod is not an Event",
+		"1773478920 probe web fine 0.1\n":        "file:1:",
+		"1773478920 step 1\nnoon step 2\n":       `file:2: "noon" is not a time`,
+		eventJSON(1, "Killing", "Pod/a") + `{"k`: "document 2",
 	} {
 		assert.ErrorContains(t, NewObservation().Read("file", []byte(text)), said)
 	}

@@ -14,14 +14,14 @@ import (
 	"ksim/sim/shell"
 )
 
-func written(t *testing.T, scenario string) (string, error) {
-	runs := record(t, parsed(t, scenario), 1, 1)
+func writeScript(t *testing.T, scenario string) (string, error) {
+	runs := record(t, mustParse(t, scenario), 1, 1)
 	timeline, err := Predict("test", runs)
 	require.NoError(t, err)
 	return Write(runs, timeline)
 }
 
-func everyFault(t *testing.T) string {
+func everyFaultScenario(t *testing.T) string {
 	text, err := os.ReadFile("testdata/every-fault.yaml")
 	require.NoError(t, err)
 	return string(text)
@@ -29,10 +29,10 @@ func everyFault(t *testing.T) string {
 
 // TestEveryFaultVerbIsCovered ensures that each new fault verb is added to the test scenario, so that the script must
 // either translate or reject it.
-func TestEveryVerbIsTried(t *testing.T) {
+func TestEveryFaultVerbIsCovered(t *testing.T) {
 	for line := range strings.Lines(shell.FaultList()) {
-		if words := strings.Fields(line); words[0] == "fault" && strings.Contains(script, "\n  "+words[1]+")") {
-			assert.Contains(t, everyFault(t), "fault "+words[1]+" ")
+		if words := strings.Fields(line); words[0] == "fault" && strings.Contains(scriptTemplate, "\n  "+words[1]+")") {
+			assert.Contains(t, everyFaultScenario(t), "fault "+words[1]+" ")
 		}
 	}
 }
@@ -86,10 +86,10 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 	return string(noted), folder, err
 }
 
-func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
+func TestScriptInjectsEveryFaultAndCleansUp(t *testing.T) {
 	thorough.Skip(t)
 	t.Parallel()
-	script, err := written(t, everyFault(t))
+	script, err := writeScript(t, everyFaultScenario(t))
 	require.NoError(t, err)
 	calls, _, err := runScript(t, script, "run", "yes\n")
 	require.Error(t, err)
@@ -123,9 +123,9 @@ func TestTheScriptDoesEveryFaultAndCleansUp(t *testing.T) {
 	assert.NotEmpty(t, seen.probes["reads"])
 }
 
-func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
+func TestScriptResolvesDynamicFaultTargets(t *testing.T) {
 	t.Parallel()
-	script, err := written(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 1s, cluster: {controlPlanes: 3, workers: 2}, steps: [
   {at: 0s, run: "fault kill etcd@holder/kube-scheduler; fault crash etcd/leader"},
   {on: worker-2, run: "systemctl stop kubelet", background: true},
   {run: "kubectl drain worker-1 --timeout 1s", exit: any}]}`)
@@ -140,9 +140,9 @@ func TestTheScriptFindsMovingTargetsOnTheRealCluster(t *testing.T) {
 }
 
 // The script has no function for heartbeat probes, so including one would abort the script before the first step.
-func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
+func TestScriptOmitsHeartbeatProbe(t *testing.T) {
 	t.Parallel()
-	script, err := written(t, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
+	script, err := writeScript(t, `{ksim: 1, name: x, duration: 5s, cluster: {workers: 1},
   traffic: [{name: beats, api: heartbeat}], steps: [{at: 1s, run: fault crash worker-1}]}`)
 	require.NoError(t, err)
 	assert.Contains(t, script, "the probe beats is left out")
@@ -150,14 +150,14 @@ func TestAProbeOfHeartbeatsIsLeftOut(t *testing.T) {
 	assert.NotContains(t, script, "probe: beats")
 }
 
-func TestSSHToTheSharedAddressIsRefused(t *testing.T) {
+func TestSSHToVirtualIPIsRejected(t *testing.T) {
 	t.Parallel()
-	_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
+	_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1, loadBalancer: {count: 2}},
   steps: [{run: fault crash worker-1; ssh lb hostname}]}`)
 	assert.ErrorContains(t, err, "ssh lb: in the script")
 }
 
-func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
+func TestUntranslatableStepsAreRejected(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ step, said string }{
 		{`{run: fault lose-disk worker-1}`, "fault lose-disk destroys data"},
@@ -166,7 +166,7 @@ func TestWhatCannotBeTranslatedIsRefusedByName(t *testing.T) {
 		{`{when: "t > duration('1s')", run: fault crash worker-1}`, "when: needs the true state"},
 		{`{run: fault crash worker-1; wait 1s}`, "wait TIME"},
 	} {
-		_, err := written(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
+		_, err := writeScript(t, `{ksim: 1, name: x, duration: 3s, cluster: {workers: 1}, steps: [`+c.step+`]}`)
 		assert.ErrorContains(t, err, c.said)
 	}
 }

@@ -23,44 +23,44 @@ type Finding struct {
 	Text  string   `json:"text"`
 	Runs  []string `json:"runs,omitempty"` // commands that reproduce the finding, if no table lists them
 
-	behind map[string]string // maps the name of each topology that is clearly worse than another to a description of the drawback
+	drawbacks map[string]string // maps the name of each topology that is clearly worse than another to a description of the drawback
 }
 
-func newFinding(topic string) Finding { return Finding{Topic: topic, behind: map[string]string{}} }
+func newFinding(topic string) Finding { return Finding{Topic: topic, drawbacks: map[string]string{}} }
 
 // PrimarySLOs returns the SLOs on which the verdict is based. The remaining SLOs track API writes to within a few
 // seconds.
-func (r *Review) Main() []Promise {
-	return slices.DeleteFunc(r.Topologies[0].tested(), func(p Promise) bool {
-		return p != Write && p != App && p != Heartbeat
+func (r *Review) PrimarySLOs() []SLO {
+	return slices.DeleteFunc(r.Topologies[0].testedSLOs(), func(p SLO) bool {
+		return p != SLOWrite && p != SLOApp && p != SLOHeartbeat
 	})
 }
 
 func (r *Review) answer() Answer {
 	var all []Finding
-	for _, p := range r.Main() {
-		all = append(all, r.minutes(p))
+	for _, p := range r.PrimarySLOs() {
+		all = append(all, r.downtimeFinding(p))
 	}
-	all = append(all, r.speed(), r.alarms(), r.restores(), r.weakSpots(), r.uncounted())
+	all = append(all, r.latencyFinding(), r.failureDetectionFinding(), r.restoreFinding(), r.singlePointsOfFailure(), r.uncountedBalancerFinding())
 	all = slices.DeleteFunc(all, func(f Finding) bool { return f.Text == "" })
 	return Answer{r.verdict(all), all}
 }
 
 // uncertainDrawback describes a topology whose mean write downtime is much higher than another's, although the
 // difference is not statistically significant.
-const doubt = "perhaps more minutes without API writes"
+const uncertainDrawback = "perhaps more minutes without API writes"
 
 // drawback returns the first drawback that the findings list for topology t, or "" if there is none.
 func (r *Review) drawback(findings []Finding, t *Result) string {
 	for _, f := range findings {
-		if f.behind[t.Name] != "" {
-			return f.behind[t.Name]
+		if f.drawbacks[t.Name] != "" {
+			return f.drawbacks[t.Name]
 		}
 	}
-	for _, c := range r.Compared {
+	for _, c := range r.Comparisons {
 		middle := math.Sqrt(c.Ratio[0] * c.Ratio[1])
-		if c.Promise == Write && c.verdict() == Open && r.Topologies[c.sides[1]] == t && middle < 1/alike {
-			return doubt
+		if c.SLO == SLOWrite && c.verdict() == Inconclusive && r.Topologies[c.topologyIndexes[1]] == t && middle < 1/equivalenceRatio {
+			return uncertainDrawback
 		}
 	}
 	return ""
@@ -77,28 +77,28 @@ func (r *Review) verdict(findings []Finding) string {
 			others = append(others, t)
 		}
 	}
-	for _, s := range together(others, func(t *Result) []Sentence {
-		return []Sentence{{Text: r.drawback(findings, t) + " in %s"}}
+	for _, s := range mergeConclusions(others, func(t *Result) []Conclusion {
+		return []Conclusion{{Text: r.drawback(findings, t) + " in %s"}}
 	}) {
 		drawbacks = append(drawbacks, s.Text)
 	}
-	open := slices.ContainsFunc(r.Compared, func(c Comparison) bool { return c.Promise == Write && c.Turns != "" })
+	open := slices.ContainsFunc(r.Comparisons, func(c Comparison) bool { return c.SLO == SLOWrite && c.CommonCauseNote != "" })
 	switch {
 	case len(r.Missed) > 0:
 		return r.Missed[0].Text
 	case len(r.Topologies) == 1:
 		return fmt.Sprintf("%s is without API writes for %s minutes a year.", r.Topologies[0].Name,
-			r.Topologies[0].Promises[Write].MinutesPerYear.Range())
+			r.Topologies[0].Promises[SLOWrite].MinutesPerYear.Range())
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
 		return "The answer is open: it depends on how often one cause stops several machines at once."
 	case others == nil:
 		return "The runs show no clear advantage for any of them."
-	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], doubt):
+	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], uncertainDrawback):
 		return "These runs are too few to decide. A larger --budget adds more."
 	}
-	said := "The runs favour " + listed(names(favoured), "and")
+	said := "The runs favour " + joinWords(topologyNames(favoured), "and")
 	machines := func(a, b *Result) int { return cmp.Compare(a.Machines, b.Machines) }
 	if has, least := slices.MinFunc(favoured, machines), slices.MinFunc(others, machines); has.Machines > least.Machines {
 		said += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
@@ -106,7 +106,7 @@ func (r *Review) verdict(findings []Finding) string {
 	return said + ". They show " + strings.Join(drawbacks, "; ") + "."
 }
 
-func names(results []*Result) (all []string) {
+func topologyNames(results []*Result) (all []string) {
 	for _, r := range results {
 		all = append(all, r.Name)
 	}
@@ -114,7 +114,7 @@ func names(results []*Result) (all []string) {
 }
 
 // downtimeFinding compares the topology with the least annual downtime for SLO p with each of the other topologies.
-func (r *Review) minutes(p Promise) Finding {
+func (r *Review) downtimeFinding(p SLO) Finding {
 	total := func(t *Result) float64 { return t.Promises[p].MinutesPerYear.Total() }
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
 	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
@@ -123,37 +123,37 @@ func (r *Review) minutes(p Promise) Finding {
 	others, turns := map[Verdict][]string{}, ""
 	for i, t := range r.Topologies {
 		beaten := func(c Comparison) bool {
-			return c.Promise == p && c.Says == Fewer && c.sides[1] == i && (t.infallible || !r.Topologies[c.sides[0]].infallible)
+			return c.SLO == p && c.Says == LessDowntime && c.topologyIndexes[1] == i && (t.balancerNeverFails || !r.Topologies[c.topologyIndexes[0]].balancerNeverFails)
 		}
-		if slices.ContainsFunc(r.Compared, beaten) {
-			f.behind[t.Name] = "more minutes without " + p.What()
+		if slices.ContainsFunc(r.Comparisons, beaten) {
+			f.drawbacks[t.Name] = "more minutes without " + p.What()
 		}
 		if t == best {
 			continue
 		}
-		c := between(r.Compared, p, [2]int{slices.Index(r.Topologies, best), i})
+		c := findComparison(r.Comparisons, p, [2]int{slices.Index(r.Topologies, best), i})
 		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].MinutesPerYear.Range()+")")
-		turns = cmp.Or(turns, c.Turns)
+		turns = cmp.Or(turns, c.CommonCauseNote)
 	}
-	forms := map[Verdict]string{Fewer: " That is less than %s.", Same: " That is about the same as %s.",
-		Open:   " These runs cannot tell whether that is less than %s.",
-		turned: " Against %s, the order is open: "}
-	for _, v := range []Verdict{Fewer, Same, Open, turned} {
+	forms := map[Verdict]string{LessDowntime: " That is less than %s.", SameDowntime: " That is about the same as %s.",
+		Inconclusive:          " These runs cannot tell whether that is less than %s.",
+		dependsOnCommonCauses: " Against %s, the order is open: "}
+	for _, v := range []Verdict{LessDowntime, SameDowntime, Inconclusive, dependsOnCommonCauses} {
 		if others[v] != nil {
-			f.Text += fmt.Sprintf(forms[v], listed(others[v], "and"))
+			f.Text += fmt.Sprintf(forms[v], joinWords(others[v], "and"))
 		}
 	}
-	if len(others) > 0 && others[Fewer] == nil && others[turned] == nil {
-		f.Text = r.undecided(p, others[Open] != nil)
+	if len(others) > 0 && others[LessDowntime] == nil && others[dependsOnCommonCauses] == nil {
+		f.Text = r.describeTie(p, others[Inconclusive] != nil)
 	}
 	if turns != "" {
 		f.Text += turns + "."
 	}
-	if causes := worst.Promises[p].Causes; len(causes) > 0 && causes[0].Run != "" && others[Fewer] != nil {
+	if causes := worst.Promises[p].Causes; len(causes) > 0 && causes[0].Run != "" && others[LessDowntime] != nil {
 		f.Text += fmt.Sprintf(" In %s, the largest cause is %s, with %s minutes.", worst.Name, causes[0].What,
-			Digits(causes[0].Minutes))
+			FormatNumber(causes[0].Minutes))
 	}
-	if p == Write && best.Promises[Heartbeat] != nil {
+	if p == SLOWrite && best.Promises[SLOHeartbeat] != nil {
 		f.Text += " This is the view of people and pipelines outside; the heartbeats show what the workers see."
 	}
 	wide := func(t *Result) bool { return t.Promises[p].MinutesPerYear.Low == 0 && total(t) > 1 }
@@ -165,7 +165,7 @@ func (r *Review) minutes(p Promise) Finding {
 
 // describeTie lists the annual downtime of each topology when none is clearly better. It keeps the input order so that
 // no topology appears to win.
-func (r *Review) undecided(p Promise, open bool) string {
+func (r *Review) describeTie(p SLO, open bool) string {
 	var each []string
 	for _, t := range r.Topologies {
 		each = append(each, t.Promises[p].MinutesPerYear.Range()+" in "+t.Name)
@@ -174,23 +174,23 @@ func (r *Review) undecided(p Promise, open bool) string {
 	if open {
 		said = "These runs cannot tell them apart."
 	}
-	return said + " The minutes a year are " + listed(each, "and") + "."
+	return said + " The minutes a year are " + joinWords(each, "and") + "."
 }
 
 // singlePointsOfFailure lists the units whose failure alone stops API writes, including units that have no failure rate
 // and therefore add no downtime.
-func (r *Review) weakSpots() Finding {
+func (r *Review) singlePointsOfFailure() Finding {
 	var said []string
-	for _, s := range together(r.Topologies, func(t *Result) []Sentence {
-		alone := slices.DeleteFunc(slices.Clone(t.Promises[Write].Minimal), func(set []string) bool { return len(set) > 1 })
+	for _, s := range mergeConclusions(r.Topologies, func(t *Result) []Conclusion {
+		alone := slices.DeleteFunc(slices.Clone(t.Promises[SLOWrite].MinimalCutSets), func(set []string) bool { return len(set) > 1 })
 		if len(alone) == 0 {
-			return []Sentence{{Text: "In %s, writes survive each single failure."}}
+			return []Conclusion{{Text: "In %s, writes survive each single failure."}}
 		}
 		var parts []string
 		for _, set := range alone {
-			parts = append(parts, Spoken(set[0]))
+			parts = append(parts, DescribeUnit(set[0]))
 		}
-		return []Sentence{{Text: "In %s, some or all writes fail until the repair of " + listed(parts, "or") + "."}}
+		return []Conclusion{{Text: "In %s, some or all writes fail until the repair of " + joinWords(parts, "or") + "."}}
 	}) {
 		said = append(said, s.Text)
 	}
@@ -201,59 +201,59 @@ func (r *Review) weakSpots() Finding {
 }
 
 // uncountedBalancerFinding names the topologies whose downtime does not include load balancer failures.
-func (r *Review) uncounted() Finding {
-	all := names(slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return !t.infallible }))
+func (r *Review) uncountedBalancerFinding() Finding {
+	all := topologyNames(slices.DeleteFunc(slices.Clone(r.Topologies), func(t *Result) bool { return !t.balancerNeverFails }))
 	if all == nil {
 		return Finding{}
 	}
 	return Finding{Topic: "Not counted", Text: "The DNS or the cloud's load balancer never fails in " +
-		listed(all, "and") + ". So fewer minutes there do not count as an advantage over balancers that do fail. Add " +
+		joinWords(all, "and") + ". So fewer minutes there do not count as an advantage over balancers that do fail. Add " +
 		"what your provider's SLA allows: 99.99 % is 53 minutes a year."}
 }
 
 // FormatLatency formats a request latency given in seconds. Zero is rendered as "-".
-func Latency(seconds float64) string {
+func FormatLatency(seconds float64) string {
 	if seconds == 0 {
 		return "-"
 	}
-	return runner.Latency(time.Duration(seconds * float64(time.Second)))
+	return runner.FormatLatency(time.Duration(seconds * float64(time.Second)))
 }
 
 // latencyFinding compares the write latency of the healthy clusters, each with its worst etcd leader placement.
-func (r *Review) speed() Finding {
-	if r.Topologies[0].Notable() == nil {
+func (r *Review) latencyFinding() Finding {
+	if r.Topologies[0].NotableLatencies() == nil {
 		return Finding{}
 	}
-	writes := func(t *Result) Percentiles { return t.Notable()[0].Write }
+	writes := func(t *Result) Percentiles { return t.NotableLatencies()[0].Write }
 	f := newFinding("Speed")
 	var each, beyond []string
 	for _, t := range r.Topologies {
-		said := fmt.Sprintf("%s (p99 %s) in %s", Latency(writes(t).P50), Latency(writes(t).P99), t.Name)
+		said := fmt.Sprintf("%s (p99 %s) in %s", FormatLatency(writes(t).P50), FormatLatency(writes(t).P99), t.Name)
 		if writes(t).Failed >= 0.01 {
-			said += ", where " + percent(writes(t).Failed) + " fail"
+			said += ", where " + formatPercent(writes(t).Failed) + " fail"
 		}
 		each = append(each, said)
 		better := func(o *Result) bool {
-			return writes(t).slower(writes(o)) || writes(t).Failed > writes(o).Failed+0.01 ||
+			return writes(t).slowerThan(writes(o)) || writes(t).Failed > writes(o).Failed+0.01 ||
 				len(t.Guidance) > 0 && len(o.Guidance) == 0
 		}
 		if slices.ContainsFunc(r.Topologies, better) {
-			f.behind[t.Name] = "slower requests"
+			f.drawbacks[t.Name] = "slower requests"
 		}
 		if len(t.Guidance) > 0 {
 			beyond = append(beyond, t.Name)
 		}
 	}
-	f.Text = "The median write takes " + listed(each, "and") + "."
-	if len(each) > 1 && len(f.behind) == 0 {
+	f.Text = "The median write takes " + joinWords(each, "and") + "."
+	if len(each) > 1 && len(f.drawbacks) == 0 {
 		median := func(a, b *Result) int { return cmp.Compare(writes(a).P50, writes(b).P50) }
-		ends := []string{Latency(writes(slices.MinFunc(r.Topologies, median)).P50),
-			Latency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
+		ends := []string{FormatLatency(writes(slices.MinFunc(r.Topologies, median)).P50),
+			FormatLatency(writes(slices.MaxFunc(r.Topologies, median)).P50)}
 		f.Text = "There is no difference that matters. The median write takes " +
 			strings.Join(slices.Compact(ends), " to ") + "."
 	}
 	if beyond != nil {
-		f.Text += " Published guidance for etcd is not met by " + listed(beyond, "and") + "."
+		f.Text += " Published guidance for etcd is not met by " + joinWords(beyond, "and") + "."
 	}
 	return f
 }
@@ -261,19 +261,19 @@ func (r *Review) speed() Finding {
 // failureDetectionFinding reports how quickly dead workers are detected and how many false NotReady alarms occur, if
 // the topologies differ in either. False alarms are too rare in the runs to count as a drawback on their own. A shorter
 // grace period does count, because the runs contain no brief network interruptions that would reveal its cost.
-func (r *Review) alarms() Finding {
+func (r *Review) failureDetectionFinding() Finding {
 	const sooner, more = 15, 3 // Heuristics: heartbeats are 10s apart, and 3 alarms a year is one alarm in four reboot runs.
 	f, noisy := newFinding("Dead workers"), false
 	var noticed, wrong []string
 	for _, t := range r.Topologies {
 		for _, other := range r.Topologies {
 			if t.Alarms.Noticed > other.Alarms.Noticed+sooner && other.Alarms.Noticed > 0 {
-				f.behind[t.Name], f.behind[other.Name] = "slower detection of dead workers", "more false alarms"
+				f.drawbacks[t.Name], f.drawbacks[other.Name] = "slower detection of dead workers", "more false alarms"
 			}
 			noisy = noisy || t.Alarms.PerYear > 2*other.Alarms.PerYear+more
 		}
-		noticed = append(noticed, Length(t.Alarms.Noticed)+" in "+t.Name)
-		if often := Digits(t.Alarms.PerYear); often == "0" {
+		noticed = append(noticed, FormatSeconds(t.Alarms.Noticed)+" in "+t.Name)
+		if often := FormatNumber(t.Alarms.PerYear); often == "0" {
 			wrong = append(wrong, "never in the runs of "+t.Name)
 		} else {
 			wrong = append(wrong, "about "+often+" times a year in "+t.Name)
@@ -281,9 +281,9 @@ func (r *Review) alarms() Finding {
 		}
 	}
 	alarms := "Healthy workers are marked NotReady while other machines fail, reboot or are upgraded: " +
-		listed(wrong, "and") + "."
-	if len(f.behind) > 0 {
-		f.Text = "A dead worker is noticed after " + listed(noticed, "and") + ". " + alarms +
+		joinWords(wrong, "and") + "."
+	if len(f.drawbacks) > 0 {
+		f.Text = "A dead worker is noticed after " + joinWords(noticed, "and") + ". " + alarms +
 			" Each interruption of a worker's network that lasts as long adds a false alarm."
 	} else if noisy {
 		f.Topic, f.Text = "False alarms", alarms
@@ -292,19 +292,19 @@ func (r *Review) alarms() Finding {
 }
 
 // Frequency describes how often an etcd restore is needed, such as "once in 20 years".
-func (r *Restored) Often() string {
+func (r *RestoreCost) Frequency() string {
 	switch {
 	case r.PerYear == 0:
 		return "never"
 	case r.PerYear > 0.5:
-		return Digits(r.PerYear) + " times a year"
+		return FormatNumber(r.PerYear) + " times a year"
 	}
-	return "once in " + Digits(1/r.PerYear) + " years"
+	return "once in " + FormatNumber(1/r.PerYear) + " years"
 }
 
 // restoreFinding reports how often etcd must be restored from a backup and what a restore costs. It is empty if several
 // topologies are compared and all need a restore equally often.
-func (r *Review) restores() Finding {
+func (r *Review) restoreFinding() Finding {
 	if r.Topologies[0].Restore == nil {
 		return Finding{}
 	}
@@ -315,21 +315,21 @@ func (r *Review) restores() Finding {
 	}
 	cost := worst.Restore
 	f := newFinding("Lost data")
-	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.Often())
+	f.Text = fmt.Sprintf("%s needs its backup after the loss of %s, %s.", worst.Name, cost.After, cost.Frequency())
 	if cost.Takes == 0 {
 		f.Text += " The restore failed in the run."
 	} else {
 		f.Text += fmt.Sprintf(" The API is then back after %s (RTO), of which the restore takes %s. Up to %s of "+
-			"changes are lost (RPO).", Length(cost.RecoveryTime), Length(cost.Takes), Length(cost.RecoveryPoint))
+			"changes are lost (RPO).", FormatSeconds(cost.RecoveryTime), FormatSeconds(cost.Takes), FormatSeconds(cost.RecoveryPoint))
 	}
 	for _, t := range r.Topologies {
 		if often(t, best) > 0 {
-			f.behind[t.Name] = "more restores from a backup"
+			f.drawbacks[t.Name] = "more restores from a backup"
 		}
 	}
-	if len(f.behind) > 0 {
+	if len(f.drawbacks) > 0 {
 		f.Text += fmt.Sprintf(" %s needs it only after the loss of %s, %s.", best.Name, best.Restore.After,
-			best.Restore.Often())
+			best.Restore.Frequency())
 	}
 	return f
 }

@@ -13,7 +13,7 @@ import (
 
 // fakeStudy returns a study with fabricated observations: common-cause failures stop writes, and reboots cost the given
 // number of seconds. If stops names a machine, losing it also stops writes, but not heartbeats.
-func imagined(t *testing.T, topology string, reboots float64, stops string) *Study {
+func fakeStudy(t *testing.T, topology string, reboots float64, stops string) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
@@ -21,16 +21,16 @@ func imagined(t *testing.T, topology string, reboots float64, stops string) *Stu
 	s.trials = nil
 	for plays := s.Next(); plays != nil; plays = s.Next() {
 		for _, p := range plays {
-			var write Phase
-			switch part := s.parts(p.sequence)[0]; {
-			case part.Kind == Common && part.Name != "all workers", part.Name == stops:
+			var write PhaseLoss
+			switch part := s.unitsOf(p.sequence)[0]; {
+			case part.Kind == KindCommonCause && part.Name != "all workers", part.Name == stops:
 				write.Settled = 1
-			case part.Kind == Reboot:
+			case part.Kind == KindReboot:
 				write.Lost = reboots
 			}
-			o := &Observation{Down: []map[Promise]Phase{{Write: write, Heartbeat: {}}}, Back: []map[Promise]Phase{{}}}
+			o := &Observation{Down: []map[SLO]PhaseLoss{{SLOWrite: write, SLOHeartbeat: {}}}, AfterRecovery: []map[SLO]PhaseLoss{{}}}
 			for range 4 { // identical samples have zero variance
-				p.Saw(o)
+				p.Record(o)
 			}
 		}
 	}
@@ -40,33 +40,33 @@ func imagined(t *testing.T, topology string, reboots float64, stops string) *Stu
 // External etcd saves a few seconds per reboot but adds a group of machines that a common cause can take down. Twelve
 // reboots that are 10s shorter save 2 minutes, which equals the cost of a 6% common-cause share (of 0.56 failures a
 // year, 60 minutes each).
-func TestAnOrderThatCommonCausesTurnRoundIsOpen(t *testing.T) {
+func TestRankingReversedByCommonCausesIsInconclusive(t *testing.T) {
 	const stacked, external = "stacked-3-two-balancers", "external-3+3-two-balancers"
 	review := func(stackedLoses, externalLoses float64) *Review {
-		return NewReview([]*Study{imagined(t, stacked, stackedLoses, ""), imagined(t, external, externalLoses, "")},
-			*usualRates(t))
+		return NewReview([]*Study{fakeStudy(t, stacked, stackedLoses, ""), fakeStudy(t, external, externalLoses, "")},
+			*defaultRates(t))
 	}
 	r := review(15, 5)
-	assert.Equal(t, Open, r.Compared[0].Says)
+	assert.Equal(t, Inconclusive, r.Comparisons[0].Says)
 	assert.Equal(t, "on average, "+external+" loses fewer minutes if less than 6 % of the failures have a common cause, "+
-		"and "+stacked+" if more do", r.Compared[0].Turns)
+		"and "+stacked+" if more do", r.Comparisons[0].CommonCauseNote)
 	assert.Contains(t, r.Answer.Verdict, "The answer is open")
 
 	r = review(5, 5.1)
-	assert.Equal(t, Open, r.Compared[0].Says)
-	assert.Contains(t, r.Compared[0].Turns, "only because of the assumed common causes")
+	assert.Equal(t, Inconclusive, r.Comparisons[0].Says)
+	assert.Contains(t, r.Comparisons[0].CommonCauseNote, "only because of the assumed common causes")
 
 	r = review(5, 15)
-	assert.Equal(t, Fewer, r.Compared[0].Says)
+	assert.Equal(t, LessDowntime, r.Comparisons[0].Says)
 	assert.Equal(t, "The runs favour "+stacked+". They show more minutes without API writes in "+external+".",
 		r.Answer.Verdict)
 }
 
 // The listed causes must sum to the total downtime, and each must be a product of rate and duration that a reader can
 // recompute.
-func TestCausesAddUpToTheMinutes(t *testing.T) {
-	r := NewReview([]*Study{imagined(t, "stacked-3", 120, "lb-1")}, *usualRates(t))
-	sum, total := r.Topologies[0].Promises[Write], 0.0
+func TestCausesSumToTotalDowntime(t *testing.T) {
+	r := NewReview([]*Study{fakeStudy(t, "stacked-3", 120, "lb-1")}, *defaultRates(t))
+	sum, total := r.Topologies[0].Promises[SLOWrite], 0.0
 	for _, c := range sum.Causes {
 		total += c.Minutes
 	}
@@ -81,56 +81,56 @@ func TestCausesAddUpToTheMinutes(t *testing.T) {
 
 // Heartbeats are reported for all topologies as soon as one topology has a failure that affects external clients but
 // not the workers.
-func TestHeartbeatsAreReportedWhereWorkersHaveTheirOwnWay(t *testing.T) {
-	for stops, want := range map[string][]Promise{"": {Write}, "cp-1": {Write, Heartbeat}} { // any order: each test case is independent
-		r := NewReview([]*Study{imagined(t, "stacked-2", 1, ""), imagined(t, "stacked-3", 1, stops)}, *usualRates(t))
-		assert.Equal(t, want, r.Topologies[0].tested())
+func TestHeartbeatsReportedWhenWorkersHaveSeparatePath(t *testing.T) {
+	for stops, want := range map[string][]SLO{"": {SLOWrite}, "cp-1": {SLOWrite, SLOHeartbeat}} { // any order: each test case is independent
+		r := NewReview([]*Study{fakeStudy(t, "stacked-2", 1, ""), fakeStudy(t, "stacked-3", 1, stops)}, *defaultRates(t))
+		assert.Equal(t, want, r.Topologies[0].testedSLOs())
 	}
 }
 
 // variantStudy returns a study of a built-in topology with one field overridden.
-func variant(t *testing.T, topology, field, value string) *Study {
+func variantStudy(t *testing.T, topology, field, value string) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
-	found, _, err = Vary(found, []scenario.Param{{Name: field, Value: value}})
+	found, _, err = WithOverrides(found, []scenario.Param{{Name: field, Value: value}})
 	require.NoError(t, err)
 	return NewStudy(found, 1, false, time.Minute)
 }
 
-func observed(t *testing.T, p Play) *Observation {
+func mustObserve(t *testing.T, p StudyRun) *Observation {
 	t.Helper()
 	o, err := p.Observe(nil)
 	require.NoError(t, err, p.Command())
-	p.Saw(o)
+	p.Record(o)
 	return o
 }
 
 // With two etcd members in zone a and one in zone b, a leader in a commits without crossing zones. A leader in b needs
 // a 50 ms round trip to commit, and the API servers in a need another to reach the leader.
-func TestThePlaceOfTheLeaderDecidesHowSlowWritesAre(t *testing.T) {
-	s := variant(t, "two-locations", "network.betweenZones", "25ms")
+func TestLeaderPlacementDeterminesWriteLatency(t *testing.T) {
+	s := variantStudy(t, "two-locations", "network.betweenZones", "25ms")
 	s.trials = s.trials[:2]
-	near, far := observed(t, s.trial(0)).Times[Write], observed(t, s.trial(1)).Times[Write]
+	near, far := mustObserve(t, s.trial(0)).Latencies[SLOWrite], mustObserve(t, s.trial(1)).Latencies[SLOWrite]
 	assert.InDelta(t, 0.1, far.P50-near.P50, 0.02)
-	states := (&Result{Slow: s.timings()}).Notable()
+	states := (&Result{Latencies: s.latencies()}).NotableLatencies()
 	require.Len(t, states, 2)
-	assert.Equal(t, "cp-2 leads etcd", states[0].When)
+	assert.Equal(t, "cp-2 leads etcd", states[0].State)
 	assert.Equal(t, "ksim run response-times --set topology=two-locations --set network.betweenZones=25ms --set leader=cp-2",
 		states[0].Run)
 }
 
 // The duration of the restore is measured in the run; the disk replacement time and the backup age come from the
 // configured rates.
-func TestARestoreHasARecoveryTimeAndARecoveryPoint(t *testing.T) {
-	s := variant(t, "single", "workers", "1")
-	s.Parts = s.Parts[3:4]
-	require.Equal(t, "disk/cp-1", s.Parts[0].Name)
-	observed(t, Play{s, sequence{0}, 1})
-	observed(t, s.trial(len(s.trials)-1))
+func TestRestoreReportsRTOAndRPO(t *testing.T) {
+	s := variantStudy(t, "single", "workers", "1")
+	s.Units = s.Units[3:4]
+	require.Equal(t, "disk/cp-1", s.Units[0].Name)
+	mustObserve(t, StudyRun{s, failureSequence{0}, 1})
+	mustObserve(t, s.trial(len(s.trials)-1))
 	rates, err := availability.ReadRates("mine.yaml", []byte("disk: {repair: 20m}\nbackup: {every: 1h}\n"))
 	require.NoError(t, err)
-	r := s.restore(&rates)
+	r := s.restoreCost(&rates)
 	assert.Equal(t, "the disk of cp-1", r.After)
 	assert.InDelta(t, 60, r.Takes, 30, "a boot, the start of the control plane, and the controller manager's lock")
 	assert.InDelta(t, 20*60+r.Takes, r.RecoveryTime, 1e-9)
@@ -140,11 +140,11 @@ func TestARestoreHasARecoveryTimeAndARecoveryPoint(t *testing.T) {
 
 // When the only load balancer fails, the three healthy workers cannot send heartbeats and count as false alarms. A
 // worker that really died does not.
-func TestWorkersAreWatched(t *testing.T) {
-	s := variant(t, "stacked-3", "flags.kube-controller-manager.node-monitor-grace-period", "20s")
-	require.Equal(t, []string{"worker-1", "lb-1"}, s.names(sequence{3, 6}))
-	worker, balancer := observed(t, Play{s, sequence{3}, 1}), observed(t, Play{s, sequence{6}, 1})
+func TestDetectionTimeAndFalseAlarms(t *testing.T) {
+	s := variantStudy(t, "stacked-3", "flags.kube-controller-manager.node-monitor-grace-period", "20s")
+	require.Equal(t, []string{"worker-1", "lb-1"}, s.unitNames(failureSequence{3, 6}))
+	worker, balancer := mustObserve(t, StudyRun{s, failureSequence{3}, 1}), mustObserve(t, StudyRun{s, failureSequence{6}, 1})
 	assert.InDelta(t, 18, worker.Noticed, 8)
-	assert.Equal(t, []any{0, Phase{}}, []any{worker.Alarms, worker.Down[0][Heartbeat]})
-	assert.Equal(t, []any{3, 1.0}, []any{balancer.Alarms, balancer.Down[0][Heartbeat].Settled})
+	assert.Equal(t, []any{0, PhaseLoss{}}, []any{worker.Alarms, worker.Down[0][SLOHeartbeat]})
+	assert.Equal(t, []any{3, 1.0}, []any{balancer.Alarms, balancer.Down[0][SLOHeartbeat].Settled})
 }

@@ -20,54 +20,54 @@ type Cause struct {
 }
 
 // causes returns the largest causes of downtime, followed by one entry that sums up all the others.
-func (s *Study) causes(p Promise, sum *Summary, rates *availability.Rates) []Cause {
+func (s *Study) causes(p SLO, sum *Summary, rates *availability.Rates) []Cause {
 	const most, least = 5, 0.02 // Heuristics: list at most 5 causes, each with at least 2% of the downtime.
 	var all []Cause
-	for i := range len(s.Parts) + len(s.works) {
-		part, loss := s.parts(sequence{i})[0], s.loss(sequence{i}, p)
+	for i := range len(s.Units) + len(s.maintenance) {
+		part, loss := s.unitsOf(failureSequence{i})[0], s.loss(failureSequence{i}, p)
 		rate := part.Rate(rates)
-		seen, played := s.seen(sequence{i})
-		c := Cause{What: Spoken(part.Name), PerYear: float64(rate.PerYear), Seeds: len(seen),
-			Minutes: rate.Part("").Lost(loss.Settled, loss.Failover+loss.Return), Run: Play{s, played, 1}.Command(),
-			Each: Length(loss.Failover + loss.Return)}
-		if part.Kind == Common {
+		seen, played := s.observationsFor(failureSequence{i})
+		c := Cause{What: DescribeUnit(part.Name), PerYear: float64(rate.PerYear), Seeds: len(seen),
+			Minutes: rate.Component("").AnnualDowntime(loss.Settled, loss.Failover+loss.Return), Run: StudyRun{s, played, 1}.Command(),
+			Each: FormatSeconds(loss.Failover + loss.Return)}
+		if part.Kind == KindCommonCause {
 			c.What += " at once"
 		}
-		if loss.Settled >= availability.Lasting {
-			c.Each = percent(loss.Settled) + " for " + brief(rate.Repair)
+		if loss.Settled >= availability.OutageThreshold {
+			c.Each = formatPercent(loss.Settled) + " for " + formatDuration(rate.Repair)
 		}
 		all = append(all, c)
 	}
 	slices.SortStableFunc(all, func(a, b Cause) int { return cmp.Compare(b.Minutes, a.Minutes) })
 	rest := sum.MinutesPerYear.Total()
-	small := max(rest*least, availability.Least)
+	small := max(rest*least, availability.MinMinutes)
 	all = slices.DeleteFunc(all[:min(len(all), most)], func(c Cause) bool { return c.Minutes < small })
 	for _, c := range all {
 		rest -= c.Minutes
 	}
-	if rest >= availability.Least {
+	if rest >= availability.MinMinutes {
 		all = append(all, Cause{What: "everything else", Minutes: rest})
 	}
 	return all
 }
 
 // FormatSeconds formats a duration given in seconds for display, such as "2.5 s", "1 min 10 s" or "4 h 1 min".
-func Length(seconds float64) string {
+func FormatSeconds(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
 	case d < time.Minute:
-		return Digits(seconds) + " s"
+		return FormatNumber(seconds) + " s"
 	case d < time.Hour:
-		return brief(d.Round(time.Second))
+		return formatDuration(d.Round(time.Second))
 	}
-	return brief(d.Round(time.Minute))
+	return formatDuration(d.Round(time.Minute))
 }
 
 // maxCommonCauseShare is the largest fraction of common-cause failures (the beta factor) that guides to IEC 61508-6
 // expect.
-const mostCommon = 0.1
+const maxCommonCauseShare = 0.1
 
-func withCommon(rates availability.Rates, share availability.Share) *availability.Rates {
+func withCommonCauseShare(rates availability.Rates, share availability.Fraction) *availability.Rates {
 	rates.Common = share
 	return &rates
 }
@@ -75,73 +75,73 @@ func withCommon(rates availability.Rates, share availability.Share) *availabilit
 // checkCommonCauseSensitivity marks comparisons as inconclusive if their outcome depends on common-cause failures.
 // Since the frequency of such failures is unknown, a topology wins only if it also wins without them and does not lose
 // when they are frequent.
-func turn(all []Comparison, studies []*Study, rates *availability.Rates) {
-	most := max(rates.Common, mostCommon)
-	none, many := withRates(studies, withCommon(*rates, 0)), withRates(studies, withCommon(*rates, most))
+func checkCommonCauseSensitivity(all []Comparison, studies []*Study, rates *availability.Rates) {
+	most := max(rates.Common, maxCommonCauseShare)
+	none, many := resultsWithRates(studies, withCommonCauseShare(*rates, 0)), resultsWithRates(studies, withCommonCauseShare(*rates, most))
 	withNone, withMany := compare(none), compare(many)
 	for i := range all {
 		c := &all[i]
-		low, high := between(withNone, c.Promise, c.sides), between(withMany, c.Promise, c.sides)
+		low, high := findComparison(withNone, c.SLO, c.topologyIndexes), findComparison(withMany, c.SLO, c.topologyIndexes)
 		mean := func(results []*Result, side int) availability.Estimate {
-			return results[low.sides[side]].Promises[c.Promise].estimate
+			return results[low.topologyIndexes[side]].Promises[c.SLO].estimate
 		}
 		switch {
-		case low.sides != high.sides && (low.Says == Fewer || mean(many, 1).Ratio(mean(many, 0)) < 1/differs):
+		case low.topologyIndexes != high.topologyIndexes && (low.Says == LessDowntime || mean(many, 1).Ratio(mean(many, 0)) < 1/minAdvantageRatio):
 			ahead, behind := mean(none, 1).Mean-mean(none, 0).Mean, mean(many, 0).Mean-mean(many, 1).Mean
-			c.Says, c.Turns = Open, fmt.Sprintf("on average, %s loses fewer minutes if less than %s %% of the failures "+
-				"have a common cause, and %s if more do", low.A, Digits(100*float64(most)*ahead/(ahead+behind)), low.B)
-		case c.Says == Fewer && (low.sides != c.sides || mean(none, 0).Ratio(mean(none, 1)) > 1/differs):
-			c.Says, c.Turns = Open, fmt.Sprintf("%s loses fewer minutes only because of the assumed common causes; "+
-				"without them, %s loses %s, and %s %s", c.A, low.A, Digits(mean(none, 0).Mean), low.B, Digits(mean(none, 1).Mean))
+			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("on average, %s loses fewer minutes if less than %s %% of the failures "+
+				"have a common cause, and %s if more do", low.A, FormatNumber(100*float64(most)*ahead/(ahead+behind)), low.B)
+		case c.Says == LessDowntime && (low.topologyIndexes != c.topologyIndexes || mean(none, 0).Ratio(mean(none, 1)) > 1/minAdvantageRatio):
+			c.Says, c.CommonCauseNote = Inconclusive, fmt.Sprintf("%s loses fewer minutes only because of the assumed common causes; "+
+				"without them, %s loses %s, and %s %s", c.A, low.A, FormatNumber(mean(none, 0).Mean), low.B, FormatNumber(mean(none, 1).Mean))
 		}
 	}
 }
 
 // Variation is one row of the sensitivity analysis: the annual downtime under a changed assumption.
 type Variation struct {
-	With    string                `json:"with"`
-	Minutes map[Promise][]float64 `json:"minutes"` // minutes of downtime per year, in topology order
+	With    string            `json:"with"`
+	Minutes map[SLO][]float64 `json:"minutes"` // minutes of downtime per year, in topology order
 	// Behind reports, for each topology, whether its confidence interval lies above that of another topology and its mean
 	// is over 10% higher.
-	Behind map[Promise][]bool `json:"behind"`
+	Behind map[SLO][]bool `json:"behind"`
 }
 
 // Indexes in Review.Sensitivity of the variations with halved and doubled failure rates.
 const (
-	Halved  = 1
-	Doubled = 2
+	HalvedRatesIndex  = 1
+	DoubledRatesIndex = 2
 )
 
 // sensitivityAnalysis recomputes the downtime while changing one assumption at a time. The first variation is the
 // unchanged baseline.
-func variations(studies []*Study, usual *availability.Rates) []Variation {
+func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Variation {
 	var all []Variation
 	add := func(with string, rates availability.Rates) {
-		results := withRates(studies, &rates)
-		v := Variation{with, map[Promise][]float64{}, map[Promise][]bool{}}
-		for _, p := range results[0].tested() {
+		results := resultsWithRates(studies, &rates)
+		v := Variation{with, map[SLO][]float64{}, map[SLO][]bool{}}
+		for _, p := range results[0].testedSLOs() {
 			for _, r := range results {
 				own := &r.Promises[p].MinutesPerYear
 				v.Minutes[p] = append(v.Minutes[p], own.Total())
 				v.Behind[p] = append(v.Behind[p], slices.ContainsFunc(results, func(other *Result) bool {
 					better := &other.Promises[p].MinutesPerYear
-					return own.Low > better.High && own.Total() > differs*better.Total()
+					return own.Low > better.High && own.Total() > minAdvantageRatio*better.Total()
 				}))
 			}
 		}
 		all = append(all, v)
 	}
 	add("as assumed", *usual)
-	add("half as many failures", usual.Times(0.5))
-	add("twice as many failures", usual.Times(2))
-	add("ten times as many failures", usual.Times(10))
+	add("half as many failures", usual.Scaled(0.5))
+	add("twice as many failures", usual.Scaled(2))
+	add("ten times as many failures", usual.Scaled(10))
 	other := *usual
 	other.Machine.Repair = other.Machine.Repair / 6
 	other.Disk.Repair = other.Disk.Repair / 6
 	other.Zone.Repair = other.Zone.Repair / 6
-	add("repairs six times as fast (a machine in "+brief(other.Machine.Repair.Round(time.Second))+")", other)
-	add("no common causes", *withCommon(*usual, 0))
-	add("10 % common causes", *withCommon(*usual, mostCommon))
+	add("repairs six times as fast (a machine in "+formatDuration(other.Machine.Repair.Round(time.Second))+")", other)
+	add("no common causes", *withCommonCauseShare(*usual, 0))
+	add("10 % common causes", *withCommonCauseShare(*usual, maxCommonCauseShare))
 	other = *usual
 	other.Upgrade.PerYear, other.Reboot.PerYear = 0, 0
 	add("no reboots and upgrades", other)

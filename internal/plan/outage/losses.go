@@ -8,44 +8,44 @@ import (
 )
 
 // sloImpact exposes a study's measured losses for one SLO to the annual downtime calculation in package availability.
-type losses struct {
+type sloImpact struct {
 	*Study
-	promise Promise
+	slo SLO
 }
 
 // effectiveUnits returns the units that determine the impact when all units in down have failed. A disk or process
 // counts as its machine, because neither is simulated in combination with other failures. A machine inside a failed
 // zone is dropped.
-func (l losses) together(down availability.Set) sequence {
-	var parts sequence
-	for _, i := range down.Parts() {
-		switch part := &l.Parts[i]; {
-		case part.Kind == Link:
+func (l sloImpact) effectiveUnits(down availability.ComponentSet) failureSequence {
+	var parts failureSequence
+	for _, i := range down.Indexes() {
+		switch part := &l.Units[i]; {
+		case part.Kind == KindLink:
 			continue
 		case len(part.Machines) == 1: // this includes a zone with a single machine
-			i = slices.IndexFunc(l.Parts, func(p Part) bool { return p.Name == part.Machines[0] })
+			i = slices.IndexFunc(l.Units, func(p FailureUnit) bool { return p.Name == part.Machines[0] })
 		}
 		if !slices.Contains(parts, i) {
 			parts = append(parts, i)
 		}
 	}
 	inOther := func(i int) bool {
-		return slices.ContainsFunc(parts, func(j int) bool { return j != i && l.Parts[i].within(l.Parts[j].Machines) })
+		return slices.ContainsFunc(parts, func(j int) bool { return j != i && l.Units[i].within(l.Units[j].Machines) })
 	}
 	return slices.DeleteFunc(slices.Clone(parts), inOther)
 }
 
 // Settled returns the steady-state fraction of failed requests while the units in down have failed, averaged over all
 // failure orders.
-func (l losses) Settled(down availability.Set) float64 {
-	parts := sequence(down.Parts())
+func (l sloImpact) Settled(down availability.ComponentSet) float64 {
+	parts := failureSequence(down.Indexes())
 	if len(parts) == 1 {
-		return l.mean(parts, nil, l.promise).Settled
+		return l.meanLoss(parts, nil, l.slo).Settled
 	}
-	worst := l.mean(l.together(down), nil, l.promise).Settled
+	worst := l.meanLoss(l.effectiveUnits(down), nil, l.slo).Settled
 	for _, i := range parts {
-		if kind := l.Parts[i].Kind; kind == Link || kind == Process { // a broken link or hung process may be worse than losing the machine
-			worst = max(worst, l.mean(sequence{i}, nil, l.promise).Settled)
+		if kind := l.Units[i].Kind; kind == KindLink || kind == KindProcess { // a broken link or hung process may be worse than losing the machine
+			worst = max(worst, l.meanLoss(failureSequence{i}, nil, l.slo).Settled)
 		}
 	}
 	return worst
@@ -53,41 +53,41 @@ func (l losses) Settled(down availability.Set) float64 {
 
 // Transient returns the seconds of downtime when one more unit fails and when it recovers, averaged over all orders in
 // which the units in down may have failed.
-func (l losses) Change(down availability.Set, part int) (failover, back float64) {
-	before, last := l.together(down), sequence{part}
+func (l sloImpact) Transient(down availability.ComponentSet, part int) (failover, back float64) {
+	before, last := l.effectiveUnits(down), failureSequence{part}
 	switch {
 	case down == "":
-	case l.Parts[part].Kind == Link:
+	case l.Units[part].Kind == KindLink:
 		before = nil
 		if l.Settled(down) == 1 {
 			return 0, 0
 		}
 	default:
-		after := l.together(down.With(part))
+		after := l.effectiveUnits(down.With(part))
 		last = slices.DeleteFunc(slices.Clone(after), func(i int) bool { return slices.Contains(before, i) })
 		if len(last) == 0 {
 			return 0, 0
 		}
 		before = slices.DeleteFunc(after, func(i int) bool { return slices.Contains(last, i) })
 	}
-	loss := l.mean(before, last, l.promise)
+	loss := l.meanLoss(before, last, l.slo)
 	return loss.Failover, loss.Return
 }
 
 // meanLoss returns the loss when the units in last fail after those in first, averaged over all orderings of first.
-func (s *Study) mean(first, last sequence, p Promise) Loss {
+func (s *Study) meanLoss(first, last failureSequence, p SLO) Loss {
 	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff") // 0xff is a safe separator: it never occurs in UTF-8
-	mean, known := s.means[key]
+	mean, known := s.meanLossCache[key]
 	if known || len(first)+len(last) == 0 {
 		return mean
 	}
-	orders := first.orders()
+	orders := first.permutations()
 	for _, q := range orders {
 		loss, n := s.loss(slices.Concat(q, last), p), float64(len(orders))
 		mean.Settled += loss.Settled / n
 		mean.Failover += loss.Failover / n
 		mean.Return += loss.Return / n
 	}
-	s.means[key] = mean
+	s.meanLossCache[key] = mean
 	return mean
 }

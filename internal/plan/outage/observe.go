@@ -21,55 +21,55 @@ import (
 
 // Observation holds the measurements from one simulation run. Shards exchange it as JSON.
 type Observation struct {
-	// AfterFailure holds the losses after each failure, and AfterRecovery the losses after each recovery. Units recover
+	// Down holds the losses after each failure, and AfterRecovery the losses after each recovery. Units recover
 	// in the reverse order of their failure.
-	Down []map[Promise]Phase `json:"down"`
-	Back []map[Promise]Phase `json:"back"`
+	Down          []map[SLO]PhaseLoss `json:"down"`
+	AfterRecovery []map[SLO]PhaseLoss `json:"back"`
 	// Roles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
 	// failure (index 1).
-	Roles [2]map[string]Role `json:"roles"`
-	// DurationSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
+	Roles [2]map[string]MachineRole `json:"roles"`
+	// Took is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
 	// with the total loss.
 	Took float64 `json:"took,omitempty"`
 	// Events is the number of simulation events in the run, used as a measure of its cost.
 	Events uint64 `json:"events"`
 	// WritesLost is the number of writes that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
-	// FalseAlarms counts how often a healthy worker was marked NotReady. DetectionSeconds is the time until the first
+	// Alarms counts how often a healthy worker was marked NotReady. DetectionSeconds is the time until the first
 	// failed worker was marked NotReady, or 0 if none was.
 	Alarms  int     `json:"alarms,omitempty"`
 	Noticed float64 `json:"noticed,omitempty"`
 	// Latencies holds request latency percentiles. Only latency runs set it.
-	Times map[Promise]Percentiles `json:"times,omitempty"`
+	Latencies map[SLO]Percentiles `json:"times,omitempty"`
 }
 
 // PhaseLoss is the impact on one SLO during the interval between two consecutive failures or recoveries.
-type Phase struct {
+type PhaseLoss struct {
 	Settled float64 `json:"settled"` // fraction of requests that were still failing at the end of the interval
 	Lost    float64 `json:"lost"`    // seconds of transient downtime, in addition to the steady-state failures
 }
 
 // MachineRole describes what a machine is doing at one point in a run.
-type Role struct {
+type MachineRole struct {
 	Up    bool     `json:"up"`
 	Pods  int      `json:"pods"`  // number of application pods on the machine
 	Leads []string `json:"leads"` // components whose leader runs on the machine: etcd, kube-controller-manager, kube-scheduler
-	// HoldsVIP is true for the machine that currently holds the virtual IP.
+	// Address is true for the machine that currently holds the virtual IP.
 	Address bool `json:"address,omitempty"`
 }
 
 // scenarioName returns the name of the built-in scenario that implements the run.
-func (p Play) scenario() string {
-	own := map[Kind]string{Upgrade: "planned-work", Reboot: "planned-work", Timing: "response-times",
-		Restore: "recovery-time"}
-	return cmp.Or(own[p.parts(p.sequence)[0].Kind], "lose")
+func (p StudyRun) scenarioName() string {
+	own := map[UnitKind]string{KindUpgrade: "planned-work", KindReboot: "planned-work", KindLatency: "response-times",
+		KindRestore: "recovery-time"}
+	return cmp.Or(own[p.unitsOf(p.sequence)[0].Kind], "lose")
 }
 
 // params returns the run's scenario parameters, except for the topology.
-func (p Play) params() []scenario.Param {
-	parts := p.parts(p.sequence)
-	if parts[0].set != nil {
-		return parts[0].set
+func (p StudyRun) params() []scenario.Param {
+	parts := p.unitsOf(p.sequence)
+	if parts[0].params != nil {
+		return parts[0].params
 	}
 	var targets []string
 	for _, part := range parts {
@@ -81,9 +81,9 @@ func (p Play) params() []scenario.Param {
 }
 
 // Command returns the ksim command line that reproduces the run.
-func (p Play) Command() string {
-	command := "ksim run " + p.scenario()
-	for _, param := range slices.Concat([]scenario.Param{{Name: "topology", Value: cmp.Or(p.Of, p.Name)}}, p.Set,
+func (p StudyRun) Command() string {
+	command := "ksim run " + p.scenarioName()
+	for _, param := range slices.Concat([]scenario.Param{{Name: "topology", Value: cmp.Or(p.Of, p.Name)}}, p.Overrides,
 		p.params()) {
 		value, err := syntax.Quote(param.Value, syntax.LangBash)
 		if err != nil { // the value cannot be quoted for a shell
@@ -98,40 +98,40 @@ func (p Play) Command() string {
 }
 
 // Observe executes the run and returns its measurements. progress is passed on as runner.Options.Progress.
-func (p Play) Observe(progress func(time.Duration) bool) (*Observation, error) {
-	s, err := parse(p.scenario(), p.Topology, p.params())
+func (p StudyRun) Observe(progress func(time.Duration) bool) (*Observation, error) {
+	s, err := parseBuiltin(p.scenarioName(), p.Topology, p.params())
 	if err != nil {
 		return nil, err
 	}
-	options := runner.Options{Quiet: true, Seed: &p.seed, Progress: progress}
+	options := runner.Options{OmitEvents: true, Seed: &p.seed, Progress: progress}
 	var failing []string
-	for _, part := range p.parts(p.sequence) {
+	for _, part := range p.unitsOf(p.sequence) {
 		failing = append(failing, part.Machines...)
 	}
-	switch p.parts(p.sequence)[0].Kind {
-	case Upgrade, Reboot:
-		return observeWork(s, options)
-	case Timing:
-		return observeTimes(s, options)
-	case Restore:
+	switch p.unitsOf(p.sequence)[0].Kind {
+	case KindUpgrade, KindReboot:
+		return observeMaintenance(s, options)
+	case KindLatency:
+		return observeLatency(s, options)
+	case KindRestore:
 		return observeRestore(s, options)
 	}
 	return observe(s, options, failing)
 }
 
 // parseBuiltin parses the named built-in scenario with the given topology and additional parameters.
-func parse(name string, t *scenario.Topology, params []scenario.Param) (*scenario.Scenario, error) {
+func parseBuiltin(name string, t *scenario.Topology, params []scenario.Param) (*scenario.Scenario, error) {
 	from, err := scenario.Builtin(name)
 	if err != nil {
 		return nil, err
 	}
-	return scenario.Parse(from, slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Set, params)...)
+	return scenario.Parse(from, slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Overrides, params)...)
 }
 
 // WithOverrides returns a copy of topology t with the given cluster fields or flags overridden, and warnings about
 // settings that ksim ignores.
-func Vary(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
-	usual, err := parse("lose", t, nil)
+func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
+	usual, err := parseBuiltin("lose", t, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -144,21 +144,21 @@ func Vary(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []sou
 				"or a flag, as node-monitor-grace-period", p.Name, source.Suggest(p.Name, fields))
 		}
 	}
-	s, err := parse("lose", t, set)
+	s, err := parseBuiltin("lose", t, set)
 	if err != nil {
 		return nil, nil, err
 	}
 	variant := *t
 	variant.Of, variant.Spec = t.Name, s.Spec
 	if !reflect.DeepEqual(s.Spec, usual.Spec) { // if the overrides change nothing, the base topology's runs can be reused
-		variant.Set = set
+		variant.Overrides = set
 	}
 	return &variant, s.Warnings, nil
 }
 
 // observeMaintenance runs the planned maintenance scenario, which has a single step.
-func observeWork(s *scenario.Scenario, options runner.Options) (*Observation, error) {
-	run, err := newWatch(s, options, nil)
+func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observation, error) {
+	run, err := newWorkerMonitor(s, options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -167,16 +167,16 @@ func observeWork(s *scenario.Scenario, options runner.Options) (*Observation, er
 	if err != nil {
 		return nil, err
 	}
-	lost, step := map[Promise]Phase{}, &result.Steps[0]
-	for promise, count := range run.counters(result) { // any order: each SLO is measured independently
-		lost[promise] = Phase{Lost: count(window{0, step.Ended}).Seconds()}
+	lost, step := map[SLO]PhaseLoss{}, &result.Steps[0]
+	for promise, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
+		lost[promise] = PhaseLoss{Lost: count(window{0, step.Ended}).Seconds()}
 	}
-	return &Observation{Down: []map[Promise]Phase{lost}, Back: []map[Promise]Phase{{}},
-		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps(), Alarms: run.alarms}, nil
+	return &Observation{Down: []map[SLO]PhaseLoss{lost}, AfterRecovery: []map[SLO]PhaseLoss{{}},
+		Took: (step.Ended - step.T).Seconds(), Events: run.Kernel.Steps(), Alarms: run.falseAlarms}, nil
 }
 
 // firstStepError returns an error with the stderr of the first scenario step that failed, or nil if all succeeded.
-func failed(result *runner.Result) error {
+func firstStepError(result *runner.Result) error {
 	for _, step := range result.Steps {
 		if step.Exit != 0 {
 			return fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
@@ -196,26 +196,26 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 	if err != nil {
 		return nil, err
 	}
-	run, err := newWatch(s, options, failing)
+	run, err := newWorkerMonitor(s, options, failing)
 	if err != nil {
 		return nil, err
 	}
 	defer run.Kernel.Close()
 	o := &Observation{}
 	for i := range o.Roles {
-		if err := run.reach(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {
+		if err := run.runUntil(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {
 			return nil, err
 		}
-		o.Roles[i] = rolesIn(run.Cluster.World())
+		o.Roles[i] = machineRoles(run.Cluster.World())
 	}
 	parts := len(strings.Fields(value("fail")))
 	if parts > 1 { // about half of the multi-failure runs can stop before the recovery step
-		if err := run.reach(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
+		if err := run.runUntil(*s.Steps[0].At + time.Duration(parts)*settle + time.Second); err != nil {
 			return nil, err
 		}
-		o.Down, o.Back = run.phases(run.SoFar(), 0, parts), make([]map[Promise]Phase, parts)
+		o.Down, o.AfterRecovery = run.phaseLosses(run.PartialResult(), 0, parts), make([]map[SLO]PhaseLoss, parts)
 		o.Events = run.Kernel.Steps()
-		if harmless(o.Down[parts-1]) {
+		if meetsAllSLOs(o.Down[parts-1]) {
 			return o, nil
 		}
 	}
@@ -223,19 +223,19 @@ func observe(s *scenario.Scenario, options runner.Options, failing []string) (*O
 	if err != nil {
 		return nil, err
 	}
-	o.WritesLost = run.forgotten
+	o.WritesLost = run.lostWrites
 	o.Events = run.Kernel.Steps()
-	o.Alarms = run.alarms
-	o.Noticed = max(run.noticed-*s.Steps[0].At, 0).Seconds()
-	o.Down, o.Back = run.phases(result, 0, parts), run.phases(result, 1, parts)
+	o.Alarms = run.falseAlarms
+	o.Noticed = max(run.detectedAt-*s.Steps[0].At, 0).Seconds()
+	o.Down, o.AfterRecovery = run.phaseLosses(result, 0, parts), run.phaseLosses(result, 1, parts)
 	return o, nil
 }
 
 // meetsAllSLOs reports whether all SLOs are met while the units are down. In that case their recovery costs at most a
 // few seconds, which is negligible because multiple failures rarely coincide.
-func harmless(down map[Promise]Phase) bool {
+func meetsAllSLOs(down map[SLO]PhaseLoss) bool {
 	for _, phase := range down { // any order: the result does not depend on which SLO is checked first
-		if phase.Settled >= availability.Lasting {
+		if phase.Settled >= availability.OutageThreshold {
 			return false
 		}
 	}
@@ -243,14 +243,14 @@ func harmless(down map[Promise]Phase) bool {
 }
 
 // phaseLosses splits a step into the given number of equal intervals and returns the losses in each.
-func (w *watch) phases(result *runner.Result, step, parts int) []map[Promise]Phase {
+func (w *workerMonitor) phaseLosses(result *runner.Result, step, parts int) []map[SLO]PhaseLoss {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)
-	var all []map[Promise]Phase
+	var all []map[SLO]PhaseLoss
 	for i := range time.Duration(parts) {
-		lost := map[Promise]Phase{}
-		for promise, count := range w.counters(result) { // any order: each SLO is measured independently
-			lost[promise] = window{began + i*each, began + (i+1)*each}.phase(count)
+		lost := map[SLO]PhaseLoss{}
+		for promise, count := range w.downtimeFuncs(result) { // any order: each SLO is measured independently
+			lost[promise] = window{began + i*each, began + (i+1)*each}.phaseLoss(count)
 		}
 		all = append(all, lost)
 	}
@@ -258,25 +258,25 @@ func (w *watch) phases(result *runner.Result, step, parts int) []map[Promise]Pha
 }
 
 // sloOf returns the SLO that a probe measures.
-func promiseOf(t *runner.TrafficResult) Promise {
+func sloOf(t *runner.TrafficResult) SLO {
 	if t.Service != "" {
-		return App
+		return SLOApp
 	}
-	return Promise(t.API)
+	return SLO(t.API)
 }
 
 // window is a time interval within a run, measured from the start of the scenario.
 type window struct{ from, to time.Duration }
 
 // downtimeFunc returns how long an SLO was violated during a window.
-type counter func(window) time.Duration
+type downtimeFunc func(window) time.Duration
 
 // downtimeFuncs returns a downtimeFunc for each SLO that the run measures.
-func (w *watch) counters(result *runner.Result) map[Promise]counter {
-	all := map[Promise]counter{Heartbeat: w.overdueIn}
+func (w *workerMonitor) downtimeFuncs(result *runner.Result) map[SLO]downtimeFunc {
+	all := map[SLO]downtimeFunc{SLOHeartbeat: w.heartbeatDowntime}
 	for i := range result.Traffic {
 		probe := &result.Traffic[i]
-		all[promiseOf(probe)] = func(during window) time.Duration { return during.lost(probe) }
+		all[sloOf(probe)] = func(during window) time.Duration { return during.downtime(probe) }
 	}
 	return all
 }
@@ -285,26 +285,26 @@ func (w *watch) counters(result *runner.Result) map[Promise]counter {
 // for a probe that sends one request every ten seconds, and it excludes requests that may still be in flight when the
 // phase ends.
 const (
-	lookBack = 70 * time.Second
-	lookAway = 10 * time.Second
+	steadyStateLookback = 70 * time.Second
+	steadyStateMargin   = 10 * time.Second
 )
 
-func (w window) phase(lost counter) Phase {
-	tail := window{max(w.from, w.to-lookBack), w.to - lookAway}
+func (w window) phaseLoss(lost downtimeFunc) PhaseLoss {
+	tail := window{max(w.from, w.to-steadyStateLookback), w.to - steadyStateMargin}
 	settled := min(lost(tail).Seconds()/(tail.to-tail.from).Seconds(), 1)
 	if settled > 0.98 { // requests are bucketed by second, so one may fall outside the window
 		settled = 1
 	}
-	return Phase{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
+	return PhaseLoss{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
 }
 
 // downtime returns how long the probe's requests failed during the window. Each failed request counts as one probe
 // interval.
-func (w window) lost(t *runner.TrafficResult) time.Duration {
+func (w window) downtime(t *runner.TrafficResult) time.Duration {
 	failed := 0
-	for i := range t.Spells {
-		for j, second := range t.Spells[i].Seconds {
-			if at := t.Spells[i].From + time.Duration(j)*time.Second; at >= w.from && at < w.to {
+	for i := range t.Outages {
+		for j, second := range t.Outages[i].PerSecond {
+			if at := t.Outages[i].From + time.Duration(j)*time.Second; at >= w.from && at < w.to {
 				failed += int(second.Failed)
 			}
 		}
@@ -313,10 +313,10 @@ func (w window) lost(t *runner.TrafficResult) time.Duration {
 }
 
 // machineRoles returns the current role of each machine, keyed by machine name.
-func rolesIn(world truth.World) map[string]Role {
-	roles := map[string]Role{}
+func machineRoles(world truth.World) map[string]MachineRole {
+	roles := map[string]MachineRole{}
 	for _, m := range world.Machines() {
-		roles[m.Name] = Role{Up: m.Up, Address: len(world.Inspect(m.Name).Addresses) > 0}
+		roles[m.Name] = MachineRole{Up: m.Up, Address: len(world.Inspect(m.Name).Addresses) > 0}
 	}
 	add := func(machine string, pods int, leads ...string) {
 		r := roles[machine]

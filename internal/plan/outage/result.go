@@ -17,66 +17,68 @@ import (
 )
 
 // SLO identifies a service that users expect from a cluster and whose availability is measured, such as API writes.
-type Promise string
+type SLO string
 
 // The SLOs that a study can measure.
 const (
-	Write    Promise = "write"    // the API server accepts writes
-	Read     Promise = "read"     // the API server serves reads
-	Repair   Promise = "repair"   // a deleted pod is replaced
-	Schedule Promise = "schedule" // a new pod is scheduled to a node
-	App      Promise = "app"      // the application's Service responds to requests
+	SLOWrite          SLO = "write"    // the API server accepts writes
+	SLORead           SLO = "read"     // the API server serves reads
+	SLOPodReplacement SLO = "repair"   // a deleted pod is replaced
+	SLOSchedule       SLO = "schedule" // a new pod is scheduled to a node
+	SLOApp            SLO = "app"      // the application's Service responds to requests
 	// SLOHeartbeat is met while the workers can reach the API server. It is reported only if some failure cuts off
 	// external clients but not the workers.
-	Heartbeat Promise = "heartbeat"
+	SLOHeartbeat SLO = "heartbeat"
 )
 
 // AllSLOs returns every SLO, in report order.
-func Promises() []Promise { return []Promise{Write, Read, Repair, Schedule, App, Heartbeat} }
+func AllSLOs() []SLO {
+	return []SLO{SLOWrite, SLORead, SLOPodReplacement, SLOSchedule, SLOApp, SLOHeartbeat}
+}
 
 // Result holds the findings of a Study for its topology.
 type Result struct {
-	Name     string               `json:"name"`
-	Title    string               `json:"title"`
-	Machines int                  `json:"machines"`
-	Runs     int                  `json:"runs"` // the number of simulation runs on which the result is based
-	Promises map[Promise]*Summary `json:"promises"`
-	Slow     []Times              `json:"slow"`
-	Guidance []runner.Crossing    `json:"guidance"` // published recommended limits that the topology exceeds
-	Alarms   Alarms               `json:"alarms"`
-	Restore  *Restored            `json:"restore"`
-	Sets     []Set                `json:"sets"`
+	Name      string                      `json:"name"`
+	Title     string                      `json:"title"`
+	Machines  int                         `json:"machines"`
+	Runs      int                         `json:"runs"` // the number of simulation runs on which the result is based
+	Promises  map[SLO]*Summary            `json:"promises"`
+	Latencies []LatencyResult             `json:"slow"`
+	Guidance  []runner.GuidelineViolation `json:"guidance"` // published recommended limits that the topology exceeds
+	Alarms    FailureDetection            `json:"alarms"`
+	Restore   *RestoreCost                `json:"restore"`
+	Sets      []FailureSet                `json:"sets"`
 
-	infallible bool // true if the topology uses DNS or a cloud load balancer, which never fails in the runs
+	balancerNeverFails bool // true if the topology uses DNS or a cloud load balancer, which never fails in the runs
 }
 
 // Summary summarizes the downtime of one SLO.
 type Summary struct {
-	Minimal        [][]string `json:"minimal"` // the smallest sets of failed units that violate the SLO until they are repaired
-	MinutesPerYear Minutes    `json:"minutesPerYear"`
-	Worst          Worst      `json:"worst"`
+	MinimalCutSets [][]string     `json:"minimal"` // the smallest sets of failed units that violate the SLO until they are repaired
+	MinutesPerYear AnnualDowntime `json:"minutesPerYear"`
+	Worst          WorstOutage    `json:"worst"`
 	// OutagesPerYear is the expected number of outages that last until a repair. OutageMinutes is their mean length.
 	OutagesPerYear float64 `json:"outagesPerYear"`
 	OutageMinutes  float64 `json:"outageMinutes"`
 	// DuringWork is the number of outages per year that start because a unit fails while a machine is out of service for
 	// planned maintenance.
-	DuringWork float64 `json:"duringWork"`
-	Shares     []Share `json:"shares"` // downtime by set of failed units, largest first; excludes planned maintenance
-	Causes     []Cause `json:"causes"` // breakdown of the total downtime, largest cause first
+	DuringWork    float64        `json:"duringWork"`
+	Contributions []Contribution `json:"shares"` // downtime by set of failed units, largest first; excludes planned maintenance
+	Causes        []Cause        `json:"causes"` // breakdown of the total downtime, largest cause first
 
 	estimate availability.Estimate // statistical estimate of the total minutes of downtime per year
 }
 
 // Contribution is the annual downtime, in minutes, caused by one set of failed units.
-type Share struct {
+type Contribution struct {
 	Failed  []string `json:"failed"`
 	Minutes float64  `json:"minutes"`
 
-	common bool // true if the set includes a common-cause failure
+	isCommonCause bool // true if the set includes a common-cause failure
 }
 
 // AnnualDowntime is the expected downtime in minutes per year. The total is the sum of Settled, Failover and Planned.
-type Minutes struct {
+type AnnualDowntime struct {
 	Settled    float64 `json:"settled"`  // steady-state downtime, which lasts until the failed units are repaired
 	Failover   float64 `json:"failover"` // transient downtime after a failure or recovery, until the cluster has settled
 	Planned    float64 `json:"planned"`  // downtime caused by upgrades and reboots
@@ -87,17 +89,17 @@ type Minutes struct {
 }
 
 // WorstOutage describes the longest outage of an SLO.
-type Worst struct {
+type WorstOutage struct {
 	Failed []string `json:"failed"`
 	Outage string   `json:"outage"` // the length of the outage, or "until repaired"
 }
 
 // FailureSet holds the losses observed when a set of units failed one after another.
-type Set struct {
-	Failed   []string         `json:"failed"` // names of the failed units, in order of failure
-	Order    bool             `json:"order"`  // true if another failure order has a different impact and is listed as a separate FailureSet
-	Promises map[Promise]Loss `json:"promises"`
-	Run      string           `json:"run"` // the command that reproduces the failures; empty if the result was derived from smaller sets
+type FailureSet struct {
+	Failed       []string     `json:"failed"` // names of the failed units, in order of failure
+	OrderMatters bool         `json:"order"`  // true if another failure order has a different impact and is listed as a separate FailureSet
+	Promises     map[SLO]Loss `json:"promises"`
+	Run          string       `json:"run"` // the command that reproduces the failures; empty if the result was derived from smaller sets
 	// WritesLost is the number of writes in the run that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
 }
@@ -115,7 +117,7 @@ type Recovery string
 
 // The ways in which an SLO can recover.
 const (
-	ByItself    Recovery = "by itself"
-	AfterRepair Recovery = "after repair" // the failed units must be repaired
-	ByHand      Recovery = "by hand"      // an operator must intervene even after the units are repaired
+	RecoversAutomatically Recovery = "by itself"
+	RecoversAfterRepair   Recovery = "after repair" // the failed units must be repaired
+	NeedsManualRecovery   Recovery = "by hand"      // an operator must intervene even after the units are repaired
 )

@@ -12,47 +12,47 @@ import (
 type Review struct {
 	Answer      Answer       `json:"answer"`
 	Topologies  []*Result    `json:"topologies"`
-	Compared    []Comparison `json:"compared"` // one comparison per pair of topologies and SLO
+	Comparisons []Comparison `json:"compared"` // one comparison per pair of topologies and SLO
 	Sensitivity []Variation  `json:"sensitivity"`
-	Conclusions []Sentence   `json:"conclusions"`
+	Conclusions []Conclusion `json:"conclusions"`
 	Assumptions []string     `json:"assumptions"`
-	Missed      []Sentence   `json:"missed"` // availability policy limits that a topology exceeds
+	Missed      []Conclusion `json:"missed"` // availability policy limits that a topology exceeds
 	Limits      []string     `json:"limits"` // caveats that explain what the numbers do not cover
 }
 
 // NewReview builds a Review from completed studies, using the given failure rates.
 func NewReview(studies []*Study, rates availability.Rates) *Review {
-	r := &Review{Missed: []Sentence{}}
+	r := &Review{Missed: []Conclusion{}}
 	beyond, runs := 0.0, 0
-	testHeartbeats(studies)
+	selectHeartbeatSLO(studies)
 	for _, s := range studies {
 		found := s.assess(&rates)
 		r.Topologies = append(r.Topologies, found)
 		if s.Policy != nil {
-			r.Missed = append(r.Missed, s.missed(s.Policy, found, &rates)...)
+			r.Missed = append(r.Missed, s.policyViolations(s.Policy, found, &rates)...)
 		}
-		for _, p := range found.tested() {
+		for _, p := range found.testedSLOs() {
 			beyond = max(beyond, found.Promises[p].MinutesPerYear.NotCovered)
 		}
 		runs += found.Runs
 	}
-	r.Compared = compare(r.Topologies)
-	turn(r.Compared, studies, &rates)
-	r.Sensitivity = variations(studies, &rates)
+	r.Comparisons = compare(r.Topologies)
+	checkCommonCauseSensitivity(r.Comparisons, studies, &rates)
+	r.Sensitivity = sensitivityAnalysis(studies, &rates)
 	r.Conclusions = conclude(studies, r, &rates)
-	r.Answer, r.Limits = r.answer(), limits(studies, &rates)
+	r.Answer, r.Limits = r.answer(), caveats(studies, &rates)
 	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are ranges that "+
 		"hold the mean of endless runs in 95 of 100 cases; they do not say how exact the following rates are.",
-		thousands(runs))}, assumptions(&rates, studies[0].most, beyond)...)
+		formatThousands(runs))}, assumptions(&rates, studies[0].maxFailures, beyond)...)
 	var stretched []string
 	for _, s := range studies {
-		if s.Spec.Stretched() {
+		if s.Spec.VirtualIPSpansZones() {
 			stretched = append(stretched, s.Name)
 		}
 	}
 	if stretched != nil {
 		r.Assumptions = append(r.Assumptions, fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
-			"subnet across them, which most clouds do not offer.", listed(stretched, "and")))
+			"subnet across them, which most clouds do not offer.", joinWords(stretched, "and")))
 	}
 	return r
 }
@@ -72,17 +72,17 @@ func assumptions(r *availability.Rates, most int, beyond float64) []string {
 			left = append(left, part.failures)
 			continue
 		}
-		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, Digits(float64(part.PerYear)),
-			brief(part.Repair), part.From)
+		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
+			formatDuration(part.Repair), part.From)
 	}
 	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
-		"drained first. Sources: %s; %s.", Digits(float64(r.Upgrade.PerYear)), Digits(float64(r.Reboot.PerYear)),
-		brief(r.Reboot.Takes), r.Upgrade.From, r.Reboot.From)
+		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
+		formatDuration(r.Reboot.Takes), r.Upgrade.From, r.Reboot.From)
 	say("%s %% of the failures of machines have a common cause, which hits all machines that do the same work at once. "+
-		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", Digits(100*float64(r.Common)))
+		"Source: assumed; manuals of IEC 61508-6 expect 2 to 10 %%.", FormatNumber(100*float64(r.Common)))
 	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
-		"interval: %s.", brief(r.Backup.Every), brief(r.Disk.Repair), r.Backup.From)
-	bound := Digits(beyond) + " minutes"
+		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.Repair), r.Backup.From)
+	bound := FormatNumber(beyond) + " minutes"
 	if beyond < 1.0/60 {
 		bound = "a second"
 	}
@@ -90,18 +90,18 @@ func assumptions(r *availability.Rates, most int, beyond float64) []string {
 		"add at most %s a year.", most, bound)
 	if left != nil {
 		say("Not included are %s. They are tested, but nobody publishes how often they occur. If you know, write it "+
-			"into the file of --rates, under link: and process:.", listed(left, "and"))
+			"into the file of --rates, under link: and process:.", joinWords(left, "and"))
 	}
 	return said
 }
 
 // caveats lists what the review's numbers do not cover, most important first.
-func limits(studies []*Study, r *availability.Rates) []string {
+func caveats(studies []*Study, r *availability.Rates) []string {
 	said := []string{
 		fmt.Sprintf("They are no forecast, and no basis for an SLA. Mistakes that stop the whole cluster would add about "+
 			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
 			"Managed services promise 99.95 %%, which allows 263 minutes a year.",
-			Digits(float64(r.Mistake.PerYear)*r.Mistake.Repair.Minutes())),
+			FormatNumber(float64(r.Mistake.PerYear)*r.Mistake.Repair.Minutes())),
 		"Most minutes are a failure rate times a repair time, and both are assumed. The runs show only what stops, and " +
 			"for how many seconds. The ranges cover chance in the runs, not errors in the rates or in the model.",
 		"ksim is a model. It uses the raft library of etcd, but imitates the other components. docs/accuracy.md " +
@@ -114,7 +114,7 @@ func limits(studies []*Study, r *availability.Rates) []string {
 		"The restore is a script that works at once, with a good backup of a tiny database. People and gigabytes " +
 			"take longer. The data of applications is no part of it.",
 		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}
-	if studies[0].apart {
+	if studies[0].reportHeartbeats {
 		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the nodes "+
 			"have a working way to the API, the minutes of replacement of pods and of scheduling are too high: the "+
 			"cluster goes on, and the probes cannot see it. The heartbeats of workers show the inside.")
@@ -123,7 +123,7 @@ func limits(studies []*Study, r *availability.Rates) []string {
 }
 
 // formatDuration formats a duration without trailing zero units, so that 1h0m0s becomes "1 h".
-func brief(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	text := d.String()
 	for _, zero := range []string{"m0s", "h0m"} {
 		if strings.HasSuffix(text, zero) {

@@ -18,7 +18,7 @@ import (
 )
 
 // observeShortRun executes a study's run in a shortened scenario that has only the write probe.
-func shortly(t *testing.T, p Play) *Observation {
+func observeShortRun(t *testing.T, p StudyRun) *Observation {
 	t.Helper()
 	from, err := scenario.Builtin("lose")
 	require.NoError(t, err)
@@ -27,24 +27,24 @@ func shortly(t *testing.T, p Play) *Observation {
 	s, err := scenario.Parse(from, params...)
 	require.NoError(t, err)
 	s.Traffic = slices.DeleteFunc(s.Traffic, func(t scenario.Traffic) bool { return t.Name != "write" })
-	o, err := observe(s, runner.Options{Quiet: true}, nil)
+	o, err := observe(s, runner.Options{OmitEvents: true}, nil)
 	require.NoError(t, err, "%v", params)
 	return o
 }
 
 // controlPlaneStudy returns a study in which only control plane nodes fail.
-func studyOf(t *testing.T, topology string, most int, every bool) *Study {
+func controlPlaneStudy(t *testing.T, topology string, most int, every bool) *Study {
 	t.Helper()
 	found, err := scenario.NamedTopology(topology)
 	require.NoError(t, err)
 	s := NewStudy(found, most, every, 90*time.Second)
-	s.Parts = slices.DeleteFunc(s.Parts, func(p Part) bool {
-		return p.Kind != Machine || !strings.HasPrefix(p.Name, "cp-")
+	s.Units = slices.DeleteFunc(s.Units, func(p FailureUnit) bool {
+		return p.Kind != KindMachine || !strings.HasPrefix(p.Name, "cp-")
 	})
-	s.works = nil
+	s.maintenance = nil
 	s.trials = nil
 	s.groups = nil
-	s.groups = s.grouped()
+	s.groups = s.buildGroups()
 	return s
 }
 
@@ -52,78 +52,78 @@ func studyOf(t *testing.T, topology string, most int, every bool) *Study {
 // simulating all of them, apart from individual requests that fail by chance.
 func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	thorough.Skip(t)
-	every, few := studyOf(t, "stacked-4", 2, true), studyOf(t, "stacked-4", 2, false)
+	every, few := controlPlaneStudy(t, "stacked-4", 2, true), controlPlaneStudy(t, "stacked-4", 2, false)
 	for plays := every.Next(); plays != nil; plays = every.Next() {
 		for _, p := range plays {
-			p.Saw(shortly(t, p))
+			p.Record(observeShortRun(t, p))
 		}
 	}
 	for plays := few.Next(); plays != nil; plays = few.Next() {
 		for _, p := range plays {
-			p.Saw(every.played[p.sequence.key()][0])
+			p.Record(every.observations[p.sequence.key()][0])
 		}
 	}
-	assert.Len(t, every.played, 4+4*3)
-	assert.Less(t, len(few.played), len(every.played))
+	assert.Len(t, every.observations, 4+4*3)
+	assert.Less(t, len(few.observations), len(every.observations))
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
-	a, b := every.assess(&rates).Promises[Write], few.assess(&rates).Promises[Write]
-	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", Sets(a.Minimal))
-	assert.Equal(t, a.Minimal, b.Minimal)
+	a, b := every.assess(&rates).Promises[SLOWrite], few.assess(&rates).Promises[SLOWrite]
+	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", DescribeSets(a.MinimalCutSets))
+	assert.Equal(t, a.MinimalCutSets, b.MinimalCutSets)
 	assert.InEpsilon(t, a.MinutesPerYear.Settled, b.MinutesPerYear.Settled, 1e-9)
 	assert.InEpsilon(t, a.MinutesPerYear.Total(), b.MinutesPerYear.Total(), 0.2)
 }
 
 // For 1 to 7 etcd members, writes must fail exactly when quorum is lost, and the resulting downtime must match the
 // binomial distribution.
-func TestMinutesOfOneToSevenMembersFollowFromTheQuorum(t *testing.T) {
+func TestDowntimeFollowsQuorumForOneToSevenMembers(t *testing.T) {
 	thorough.Skip(t)
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
-	down := rates.Machine.Part("").Down()
+	down := rates.Machine.Component("").Unavailability()
 	for n := 1; n <= 7; n++ {
 		topology := fmt.Sprintf("stacked-%d", n)
 		if n == 1 {
 			topology = "single"
 		}
 		most := min(n, 3)
-		s := studyOf(t, topology, most, true)
-		require.Len(t, s.Parts, n)
+		s := controlPlaneStudy(t, topology, most, true)
+		require.Len(t, s.Units, n)
 		lost := func(failed int) float64 {
 			if n-failed > n/2 {
 				return 0
 			}
 			return 1
 		}
-		shown := shortly(t, Play{s, sequence{0, 1, 2}[:most], 1})
+		shown := observeShortRun(t, StudyRun{s, failureSequence{0, 1, 2}[:most], 1})
 		for failed := 1; failed <= most; failed++ {
-			assert.Equal(t, lost(failed), shown.Down[failed-1][Write].Settled, "%s without %d members", topology, failed)
+			assert.Equal(t, lost(failed), shown.Down[failed-1][SLOWrite].Settled, "%s without %d members", topology, failed)
 		}
-		for _, set := range s.sets() { // assume the same result for every other set of members
-			for _, q := range set.orders() {
-				s.played[q.key()] = []*Observation{quorumOf(lost, len(q))}
+		for _, set := range s.failureSets() { // assume the same result for every other set of members
+			for _, q := range set.permutations() {
+				s.observations[q.key()] = []*Observation{fakeObservation(lost, len(q))}
 			}
 		}
 		want := 0.0
 		for failed := range most + 1 {
-			want += lost(failed) * choose(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
+			want += lost(failed) * binomial(n, failed) * math.Pow(down, float64(failed)) * math.Pow(1-down, float64(n-failed))
 		}
-		assert.InDelta(t, 525_600*want, s.minutes(&rates)[Write].MinutesPerYear.Settled, 1e-9, topology)
+		assert.InDelta(t, 525_600*want, s.annualDowntime(&rates)[SLOWrite].MinutesPerYear.Settled, 1e-9, topology)
 	}
 }
 
 // fakeObservation returns an observation in which the given number of units fail in turn. lost maps the number of
 // failed units to the fraction of failing writes.
-func quorumOf(lost func(failed int) float64, parts int) *Observation {
+func fakeObservation(lost func(failed int) float64, parts int) *Observation {
 	o := &Observation{}
 	for i := range parts {
-		o.Down = append(o.Down, map[Promise]Phase{Write: {Settled: lost(i + 1)}})
-		o.Back = append(o.Back, map[Promise]Phase{Write: {Settled: lost(parts - i - 1)}})
+		o.Down = append(o.Down, map[SLO]PhaseLoss{SLOWrite: {Settled: lost(i + 1)}})
+		o.AfterRecovery = append(o.AfterRecovery, map[SLO]PhaseLoss{SLOWrite: {Settled: lost(parts - i - 1)}})
 	}
 	return o
 }
 
-func choose(n, k int) float64 {
+func binomial(n, k int) float64 {
 	c := 1.0
 	for i := range k {
 		c *= float64(n-i) / float64(i+1)
@@ -132,28 +132,28 @@ func choose(n, k int) float64 {
 }
 
 // Kubernetes upgrades skip load balancers. Reboots cover all machines, starting with the nodes.
-func TestPlannedWorkGoesFromNodeToNode(t *testing.T) {
+func TestMaintenanceMachineOrder(t *testing.T) {
 	found, err := scenario.NamedTopology("stacked-2")
 	require.NoError(t, err)
-	planned := works(found.Spec, time.Minute)
+	planned := maintenanceUnits(found.Spec, time.Minute)
 	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3"},
-		{Name: "work", Value: "upgrade"}, {Name: "release", Value: "1.37.0"}}, planned[0].set)
+		{Name: "work", Value: "upgrade"}, {Name: "release", Value: "1.37.0"}}, planned[0].params)
 	assert.Equal(t, []scenario.Param{{Name: "machines", Value: "cp-1 cp-2 worker-1 worker-2 worker-3 lb-1"},
-		{Name: "takes", Value: "1m0s"}}, planned[1].set)
-	assert.Equal(t, "1.38.3", next("v1.38.2"))
+		{Name: "takes", Value: "1m0s"}}, planned[1].params)
+	assert.Equal(t, "1.38.3", nextRelease("v1.38.2"))
 }
 
 // A zone failure includes the failure of its machines, but a hung process is a different failure from the loss of its
 // machine.
-func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
-	s := &Study{Parts: []Part{{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
-		{Name: "zone/a", Kind: Zone, Machines: []string{"lb-1", "cp-1"}},
-		{Name: "haproxy@lb-1", Kind: Process, Machines: []string{"lb-1"}}}}
-	machine := sequence{0}
-	zone := sequence{1}
-	process := sequence{2}
+func TestZoneFailureDoesNotContainHungProcess(t *testing.T) {
+	s := &Study{Units: []FailureUnit{{Name: "lb-1", Kind: KindMachine, Machines: []string{"lb-1"}},
+		{Name: "zone/a", Kind: KindZone, Machines: []string{"lb-1", "cp-1"}},
+		{Name: "haproxy@lb-1", Kind: KindProcess, Machines: []string{"lb-1"}}}}
+	machine := failureSequence{0}
+	zone := failureSequence{1}
+	process := failureSequence{2}
 	assert.True(t, s.contains(zone, machine))
-	for _, other := range []sequence{machine, zone} {
+	for _, other := range []failureSequence{machine, zone} {
 		assert.False(t, s.contains(process, other))
 		assert.False(t, s.contains(other, process))
 	}
@@ -161,22 +161,22 @@ func TestAHangingProcessIsNoPartOfItsZone(t *testing.T) {
 
 // Links and processes add downtime only if they have a failure rate. An SLO that one of them violates alone is also
 // violated while other units are down.
-func TestLinksAndProcessesCountIfTheirRatesAreKnown(t *testing.T) {
-	s := &Study{most: 2, played: map[string][]*Observation{}, means: map[string]Loss{}, Parts: []Part{
-		{Name: "lb-1", Kind: Machine, Machines: []string{"lb-1"}},
-		{Name: "lb-2", Kind: Machine, Machines: []string{"lb-2"}},
-		{Name: "link/a-b", Kind: Link},
-		{Name: "haproxy@lb-1", Kind: Process, Machines: []string{"lb-1"}}}}
+func TestLinksAndProcessesCountOnlyWithRates(t *testing.T) {
+	s := &Study{maxFailures: 2, observations: map[string][]*Observation{}, meanLossCache: map[string]Loss{}, Units: []FailureUnit{
+		{Name: "lb-1", Kind: KindMachine, Machines: []string{"lb-1"}},
+		{Name: "lb-2", Kind: KindMachine, Machines: []string{"lb-2"}},
+		{Name: "link/a-b", Kind: KindLink},
+		{Name: "haproxy@lb-1", Kind: KindProcess, Machines: []string{"lb-1"}}}}
 	for i, settled := range []float64{0, 0, 0.5, 1} {
-		s.played[sequence{i}.key()] = []*Observation{quorumOf(func(int) float64 { return settled }, 1)}
+		s.observations[failureSequence{i}.key()] = []*Observation{fakeObservation(func(int) float64 { return settled }, 1)}
 	}
-	pair := []*Observation{quorumOf(func(failed int) float64 { return float64(failed - 1) }, 2)}
-	s.played[sequence{0, 1}.key()], s.played[sequence{1, 0}.key()] = pair, pair
+	pair := []*Observation{fakeObservation(func(failed int) float64 { return float64(failed - 1) }, 2)}
+	s.observations[failureSequence{0, 1}.key()], s.observations[failureSequence{1, 0}.key()] = pair, pair
 	minutes := func(rates string) float64 {
 		always := "machine: {perYear: 1, repair: 876h}\n" // each machine is down 1/11 of the time
 		r, err := availability.ReadRates("mine.yaml", []byte(always+rates))
 		require.NoError(t, err)
-		return s.minutes(&r)[Write].MinutesPerYear.Settled / 525_600
+		return s.annualDowntime(&r)[SLOWrite].MinutesPerYear.Settled / 525_600
 	}
 	both := 1.0 / 11 / 11
 	assert.InDelta(t, both, minutes(""), 1e-9)

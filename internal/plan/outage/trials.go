@@ -15,11 +15,11 @@ import (
 // trialUnits returns the runs that do not count toward downtime. Latency is measured with the etcd leader in each zone,
 // since its location determines how far requests travel, and again with each of those zones down. In a single-zone
 // cluster, the leader's machine is taken down instead. The last trial is the etcd restore.
-func trials(s *spec.Cluster) []Part {
+func trialUnits(s *spec.ClusterSpec) []FailureUnit {
 	var members []string
 	var leaders []spec.Machine // one etcd member per zone
 	for _, m := range s.Machines() {
-		if !m.Member {
+		if !m.RunsEtcd {
 			continue
 		}
 		members = append(members, m.Name)
@@ -27,30 +27,32 @@ func trials(s *spec.Cluster) []Part {
 			leaders = append(leaders, m)
 		}
 	}
-	var healthy, reduced []Part
+	var healthy, reduced []FailureUnit
 	for _, m := range leaders {
 		leads := []scenario.Param{{Name: "leader", Value: m.Name}}
-		healthy = append(healthy, Part{Name: m.Name + " leads etcd", Kind: Timing, set: leads})
+		healthy = append(healthy, FailureUnit{Name: m.Name + " leads etcd", Kind: KindLatency, params: leads})
 		lost := m.Name
 		if len(leaders) > 1 && m.Zone != "" {
 			lost = "zone/" + m.Zone
 		}
 		if len(members) > 2 {
-			reduced = append(reduced, Part{Name: "without " + Spoken(lost), Kind: Timing, target: lost,
-				set: append(leads, scenario.Param{Name: "lose", Value: lost})})
+			reduced = append(reduced, FailureUnit{Name: "without " + DescribeUnit(lost), Kind: KindLatency, target: lost,
+				params: append(leads, scenario.Param{Name: "lose", Value: lost})})
 		}
 	}
-	restore := Part{Name: "the restore", Kind: Restore,
-		set: []scenario.Param{{Name: "members", Value: strings.Join(members, " ")}}}
+	restore := FailureUnit{Name: "the restore", Kind: KindRestore,
+		params: []scenario.Param{{Name: "members", Value: strings.Join(members, " ")}}}
 	if s.Topology == spec.External {
-		planes := strings.Join(withRole(s, spec.RoleControlPlane), " ")
-		restore.set = append(restore.set, scenario.Param{Name: "external", Value: planes})
+		planes := strings.Join(machinesWithRole(s, spec.RoleControlPlane), " ")
+		restore.params = append(restore.params, scenario.Param{Name: "external", Value: planes})
 	}
-	return slices.Concat(healthy, reduced, []Part{restore})
+	return slices.Concat(healthy, reduced, []FailureUnit{restore})
 }
 
 // trial returns the run for the ith trial.
-func (s *Study) trial(i int) Play { return Play{s, sequence{len(s.Parts) + len(s.works) + i}, 1} }
+func (s *Study) trial(i int) StudyRun {
+	return StudyRun{s, failureSequence{len(s.Units) + len(s.maintenance) + i}, 1}
+}
 
 // Percentiles holds latency percentiles of successful requests, in seconds.
 type Percentiles struct {
@@ -61,8 +63,8 @@ type Percentiles struct {
 }
 
 // LatencyResult holds the request latency measured in one state of the cluster.
-type Times struct {
-	When    string      `json:"when"`    // describes the cluster state, such as "cp-1 leads etcd" or "without zone a"
+type LatencyResult struct {
+	State   string      `json:"when"`    // describes the cluster state, such as "cp-1 leads etcd" or "without zone a"
 	Healthy bool        `json:"healthy"` // true if no machine is down
 	Write   Percentiles `json:"write"`
 	Read    Percentiles `json:"read"`
@@ -70,29 +72,29 @@ type Times struct {
 }
 
 // observeLatency runs the scenario that measures request latency.
-func observeTimes(s *scenario.Scenario, options runner.Options) (*Observation, error) {
-	run, result, err := runner.Play(s, options)
+func observeLatency(s *scenario.Scenario, options runner.Options) (*Observation, error) {
+	run, result, err := runner.Execute(s, options)
 	if err == nil {
-		err = failed(result)
+		err = firstStepError(result)
 	}
 	if err != nil {
 		return nil, err
 	}
-	o := &Observation{Times: map[Promise]Percentiles{}, Events: run.Kernel.Steps()}
+	o := &Observation{Latencies: map[SLO]Percentiles{}, Events: run.Kernel.Steps()}
 	for i := range result.Traffic {
 		t := &result.Traffic[i]
-		o.Times[promiseOf(t)] = Percentiles{t.P50.Seconds(), t.P90.Seconds(), t.P99.Seconds(),
+		o.Latencies[sloOf(t)] = Percentiles{t.P50.Seconds(), t.P90.Seconds(), t.P99.Seconds(),
 			float64(t.Failed) / float64(max(t.OK+t.Failed, 1))}
 	}
 	return o, nil
 }
 
-func (s *Study) timings() []Times {
-	all := []Times{}
+func (s *Study) latencies() []LatencyResult {
+	all := []LatencyResult{}
 	for i := range s.trials {
-		if part, play := &s.trials[i], s.trial(i); part.Kind == Timing {
-			times := s.played[play.sequence.key()][0].Times
-			all = append(all, Times{part.Name, part.target == "", times[Write], times[Read], play.Command()})
+		if part, play := &s.trials[i], s.trial(i); part.Kind == KindLatency {
+			times := s.observations[play.sequence.key()][0].Latencies
+			all = append(all, LatencyResult{part.Name, part.target == "", times[SLOWrite], times[SLORead], play.Command()})
 		}
 	}
 	return all
@@ -100,16 +102,16 @@ func (s *Study) timings() []Times {
 
 // slowerThan reports whether p is noticeably slower than another measurement. A heuristic: the median must be both 50%
 // and 10 ms higher.
-func (p Percentiles) slower(than Percentiles) bool {
+func (p Percentiles) slowerThan(than Percentiles) bool {
 	return p.P50 > 1.5*than.P50 && p.P50 > than.P50+0.01
 }
 
 // NotableLatencies returns the latency results worth showing. The first is the healthy cluster with the leader
 // placement that makes writes slowest. It is followed by the best placement if that is much faster, and by the slowest
 // degraded state that writes survive if that is much slower.
-func (r *Result) Notable() []Times {
-	var healthy, reduced []Times
-	for _, t := range r.Slow {
+func (r *Result) NotableLatencies() []LatencyResult {
+	var healthy, reduced []LatencyResult
+	for _, t := range r.Latencies {
 		if t.Healthy {
 			healthy = append(healthy, t)
 		} else if t.Write.Failed < 0.5 { // a higher failure rate is an outage and counts as downtime instead
@@ -119,16 +121,16 @@ func (r *Result) Notable() []Times {
 	if healthy == nil {
 		return nil
 	}
-	byWrites := func(a, b Times) int { return cmp.Compare(a.Write.P50, b.Write.P50) }
+	byWrites := func(a, b LatencyResult) int { return cmp.Compare(a.Write.P50, b.Write.P50) }
 	worst, best := slices.MaxFunc(healthy, byWrites), slices.MinFunc(healthy, byWrites)
-	all := []Times{worst}
-	if worst.Write.slower(best.Write) {
+	all := []LatencyResult{worst}
+	if worst.Write.slowerThan(best.Write) {
 		all = append(all, best)
 	} else {
-		all[0].When = "healthy"
+		all[0].State = "healthy"
 	}
 	if reduced != nil {
-		if lost := slices.MaxFunc(reduced, byWrites); lost.Write.slower(best.Write) {
+		if lost := slices.MaxFunc(reduced, byWrites); lost.Write.slowerThan(best.Write) {
 			all = append(all, lost)
 		}
 	}
@@ -136,7 +138,7 @@ func (r *Result) Notable() []Times {
 }
 
 // RestoreCost describes the cost of restoring etcd from a backup. All times are in seconds.
-type Restored struct {
+type RestoreCost struct {
 	After   string  `json:"after"`   // describes the loss that makes a restore necessary
 	PerYear float64 `json:"perYear"` // how often that loss occurs per year
 	// Takes is the measured time from powering on the machines until writes succeed and pods are replaced, or 0 if the
@@ -153,7 +155,7 @@ type Restored struct {
 
 // observeRestore runs the etcd restore scenario. The restore itself is the second-to-last step.
 func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation, error) {
-	run, err := newWatch(s, options, nil)
+	run, err := newWorkerMonitor(s, options, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -162,18 +164,18 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 	if result == nil {
 		return nil, err
 	}
-	lost := map[Promise]Phase{}
+	lost := map[SLO]PhaseLoss{}
 	began := *s.Steps[len(s.Steps)-2].At
 	works := time.Duration(0)
 	succeeded := err == nil
 	for i := range result.Traffic {
 		t := &result.Traffic[i]
-		lost[promiseOf(t)] = Phase{Lost: window{0, scenario.MaxLength}.lost(t).Seconds()}
-		for _, spell := range t.Spells {
-			works, succeeded = max(works, spell.To), succeeded && !spell.Open
+		lost[sloOf(t)] = PhaseLoss{Lost: window{0, scenario.MaxDuration}.downtime(t).Seconds()}
+		for _, spell := range t.Outages {
+			works, succeeded = max(works, spell.To), succeeded && !spell.Ongoing
 		}
 	}
-	o := &Observation{Down: []map[Promise]Phase{lost}, WritesLost: run.forgotten, Events: run.Kernel.Steps()}
+	o := &Observation{Down: []map[SLO]PhaseLoss{lost}, WritesLost: run.lostWrites, Events: run.Kernel.Steps()}
 	if succeeded {
 		o.Took = (works - began).Seconds()
 	}
@@ -183,21 +185,21 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 // restoreCost returns the cost and frequency of an etcd restore. A restore is needed if etcd's data is on a single disk
 // and that disk fails. Otherwise it takes a common-cause failure of all members' disks, because one surviving member is
 // enough to start a new cluster.
-func (s *Study) restore(rates *availability.Rates) *Restored {
+func (s *Study) restoreCost(rates *availability.Rates) *RestoreCost {
 	if len(s.trials) == 0 {
 		return nil
 	}
 	play := s.trial(len(s.trials) - 1)
-	o := s.played[play.sequence.key()][0]
-	r := &Restored{After: "the disks of all etcd members", PerYear: float64(rates.Disk.PerYear) * float64(rates.Common),
-		Takes: o.Took, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppLost: o.Down[0][App].Lost,
+	o := s.observations[play.sequence.key()][0]
+	r := &RestoreCost{After: "the disks of all etcd members", PerYear: float64(rates.Disk.PerYear) * float64(rates.Common),
+		Takes: o.Took, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppLost: o.Down[0][SLOApp].Lost,
 		Run: play.Command()}
 	if o.Took > 0 {
 		r.RecoveryTime = rates.Disk.Repair.Seconds() + o.Took
 	}
-	for i := range s.Parts {
-		if all, _ := s.seen(sequence{i}); s.Parts[i].Kind == Disk && all[0].WritesLost > 0 {
-			r.After, r.PerYear = Spoken(s.Parts[i].Name), float64(rates.Disk.PerYear)
+	for i := range s.Units {
+		if all, _ := s.observationsFor(failureSequence{i}); s.Units[i].Kind == KindDisk && all[0].WritesLost > 0 {
+			r.After, r.PerYear = DescribeUnit(s.Units[i].Name), float64(rates.Disk.PerYear)
 		}
 	}
 	return r

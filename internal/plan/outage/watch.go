@@ -17,24 +17,24 @@ import (
 // workerMonitor executes a run and inspects its workers every second. It complements the probes, which only show what
 // external clients see; workers may reach the API server by another path. A worker counts as healthy unless it is one
 // of the failing machines or is cordoned for maintenance.
-type watch struct {
-	*runner.Run
-	failing []string // names of the machines that the scenario takes down
+type workerMonitor struct {
+	*runner.ScenarioRun
+	failingMachines []string // names of the machines that the scenario takes down
 
-	overdue   []float64       // for each second, the fraction of healthy workers whose heartbeat is overdue
-	usual     time.Duration   // the longest time between two heartbeats before the first step
-	notReady  map[string]bool // whether each worker was NotReady at the previous poll
-	alarms    int
-	noticed   time.Duration // when the first failed worker was marked NotReady
-	forgotten int64         // writes that etcd acknowledged but had lost by the end of the run
+	overdue              []float64       // for each second, the fraction of healthy workers whose heartbeat is overdue
+	baselineHeartbeatGap time.Duration   // the longest time between two heartbeats before the first step
+	notReady             map[string]bool // whether each worker was NotReady at the previous poll
+	falseAlarms          int
+	detectedAt           time.Duration // when the first failed worker was marked NotReady
+	lostWrites           int64         // writes that etcd acknowledged but had lost by the end of the run
 }
 
 // heartbeatSlack is how much later than usual a heartbeat may arrive before it counts as overdue. A heuristic: it
 // equals the probes' timeout.
-const slack = 2 * time.Second
+const heartbeatSlack = 2 * time.Second
 
 // newWorkerMonitor prepares a run of the scenario and returns its monitor. The caller must close the run's kernel.
-func newWatch(s *scenario.Scenario, options runner.Options, failing []string) (*watch, error) {
+func newWorkerMonitor(s *scenario.Scenario, options runner.Options, failing []string) (*workerMonitor, error) {
 	run, err := runner.NewRun(s, options)
 	if err != nil {
 		return nil, err
@@ -43,40 +43,40 @@ func newWatch(s *scenario.Scenario, options runner.Options, failing []string) (*
 		run.Kernel.Close()
 		return nil, err
 	}
-	return &watch{Run: run, failing: failing, notReady: map[string]bool{}}, nil
+	return &workerMonitor{ScenarioRun: run, failingMachines: failing, notReady: map[string]bool{}}, nil
 }
 
 // runUntil advances the simulation to the given time since the scenario started, or to the end of the run, polling the
 // workers every second.
-func (w *watch) reach(at time.Duration) error {
+func (w *workerMonitor) runUntil(at time.Duration) error {
 	for !w.Ended() {
 		next := time.Duration(len(w.overdue))*time.Second + time.Second/2 // poll on the half second, because steps and phases end on whole seconds
 		if next > at {
-			return w.Reach(at)
+			return w.RunUntil(at)
 		}
-		if err := w.Reach(next); err != nil {
+		if err := w.RunUntil(next); err != nil {
 			return err
 		}
-		w.look()
+		w.poll()
 	}
 	return nil
 }
 
 // finish runs the simulation to its end. It returns an error if any scenario step failed.
-func (w *watch) finish() (*runner.Result, error) {
-	if err := w.reach(scenario.MaxLength); err != nil {
+func (w *workerMonitor) finish() (*runner.Result, error) {
+	if err := w.runUntil(scenario.MaxDuration); err != nil {
 		return nil, err
 	}
-	w.forgotten = w.Cluster.World().Etcd().Forgotten
+	w.lostWrites = w.Cluster.World().Etcd().LostWrites
 	result := w.Finish()
-	return result, failed(result)
+	return result, firstStepError(result)
 }
 
-func (w *watch) look() {
+func (w *workerMonitor) poll() {
 	world := w.Cluster.World()
 	healthy := 0.0
 	overdue := 0.0
-	served := slices.ContainsFunc(world.APIReady(), func(r truth.Ready) bool { return r.Ready })
+	served := slices.ContainsFunc(world.APIReady(), func(r truth.APIServerReadiness) bool { return r.Ready })
 	for _, object := range world.Objects(api.Nodes) {
 		node, ok := object.(*corev1.Node)
 		if !ok || !slices.ContainsFunc(w.Scenario.Spec.Workers, func(m spec.Worker) bool { return m.Name == node.Name }) {
@@ -87,20 +87,20 @@ func (w *watch) look() {
 		})
 		marked := notReady && !w.notReady[node.Name]
 		w.notReady[node.Name] = notReady
-		if failing := slices.Contains(w.failing, node.Name); failing || node.Spec.Unschedulable {
-			if failing && marked && w.noticed == 0 {
-				w.noticed = w.Now()
+		if failing := slices.Contains(w.failingMachines, node.Name); failing || node.Spec.Unschedulable {
+			if failing && marked && w.detectedAt == 0 {
+				w.detectedAt = w.Now()
 			}
 			continue
 		}
 		healthy++
 		if marked {
-			w.alarms++
+			w.falseAlarms++
 		}
 		age := w.Kernel.Now().Sub(world.Heartbeat(node.Name))
 		if w.Now() < *w.Scenario.Steps[0].At {
-			w.usual = max(w.usual, age)
-		} else if !served || age > w.usual+slack {
+			w.baselineHeartbeatGap = max(w.baselineHeartbeatGap, age)
+		} else if !served || age > w.baselineHeartbeatGap+heartbeatSlack {
 			overdue++
 		}
 	}
@@ -108,7 +108,7 @@ func (w *watch) look() {
 }
 
 // heartbeatDowntime is the downtimeFunc for SLOHeartbeat.
-func (w *watch) overdueIn(during window) time.Duration {
+func (w *workerMonitor) heartbeatDowntime(during window) time.Duration {
 	seconds := 0.0
 	for i, share := range w.overdue {
 		if at := time.Duration(i) * time.Second; at >= during.from && at < during.to {
@@ -120,28 +120,28 @@ func (w *watch) overdueIn(during window) time.Duration {
 
 // selectHeartbeatSLO enables SLOHeartbeat in all studies if, in any of them, losing a machine stops external writes
 // while the workers can still reach the API server.
-func testHeartbeats(studies []*Study) {
+func selectHeartbeatSLO(studies []*Study) {
 	apart := slices.ContainsFunc(studies, func(s *Study) bool {
-		for i := range s.Parts {
-			if s.Parts[i].Kind != Machine {
+		for i := range s.Units {
+			if s.Units[i].Kind != KindMachine {
 				continue
 			}
 			down := s.samples(i)[0].Down[0]
-			beats, tested := down[Heartbeat]
-			if tested && down[Write].Settled >= 0.1 && beats.Settled < availability.Lasting { // A heuristic: fewer than 10% failed writes may be noise.
+			beats, tested := down[SLOHeartbeat]
+			if tested && down[SLOWrite].Settled >= 0.1 && beats.Settled < availability.OutageThreshold { // A heuristic: fewer than 10% failed writes may be noise.
 				return true
 			}
 		}
 		return false
 	})
 	for _, s := range studies {
-		s.apart = apart
+		s.reportHeartbeats = apart
 	}
 }
 
 // FailureDetection describes how quickly the control plane marks a dead worker NotReady, and how often it marks a
 // healthy one.
-type Alarms struct {
+type FailureDetection struct {
 	// Noticed is the mean number of seconds until a powered-off worker is marked NotReady, or 0 if it never is.
 	Noticed float64 `json:"noticed"`
 	// PerYear is how often per year a healthy worker is marked NotReady because of another failure or planned
@@ -152,16 +152,16 @@ type Alarms struct {
 	Runs []string `json:"runs"`
 }
 
-func (s *Study) alarms(rates *availability.Rates) Alarms {
-	found := Alarms{Runs: []string{}}
+func (s *Study) failureDetection(rates *availability.Rates) FailureDetection {
+	found := FailureDetection{Runs: []string{}}
 	noticed := 0.0
 	most := 0.0
 	var worst []string
 	for _, g := range s.groups {
-		for _, i := range g.parts {
-			perRun := float64(s.parts(sequence{i})[0].Rate(rates).PerYear) / float64(len(s.samples(i)))
+		for _, i := range g.units {
+			perRun := float64(s.unitsOf(failureSequence{i})[0].Rate(rates).PerYear) / float64(len(s.samples(i)))
 			for n, o := range s.samples(i) {
-				command, perYear := Play{s, sequence{i}, uint64(n + 1)}.Command, perRun*float64(o.Alarms)
+				command, perYear := StudyRun{s, failureSequence{i}, uint64(n + 1)}.Command, perRun*float64(o.Alarms)
 				found.PerYear += perYear
 				if perYear > most {
 					most, worst = perYear, []string{command()}

@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// DisplayName returns the name of the SLO as used in reports, such as "API writes".
-func (p Promise) What() string {
-	return map[Promise]string{Write: "API writes", Read: "API reads", Repair: "replacement of pods",
-		Schedule: "scheduling", App: "the application", Heartbeat: "heartbeats of workers"}[p]
+// What returns the name of the SLO as used in reports, such as "API writes".
+func (p SLO) What() string {
+	return map[SLO]string{SLOWrite: "API writes", SLORead: "API reads", SLOPodReplacement: "replacement of pods",
+		SLOSchedule: "scheduling", SLOApp: "the application", SLOHeartbeat: "heartbeats of workers"}[p]
 }
 
 // describeFailure returns a phrase saying that the given fraction of the SLO's requests fail.
-func (p Promise) fail(share float64) string {
-	return percent(share) + map[Promise]string{Write: " of API writes fail", Read: " of API reads fail",
-		Repair: " of lost pods are not replaced", Schedule: " of new pods get no node",
-		App: " of requests to the application fail", Heartbeat: " of the workers cannot send heartbeats"}[p]
+func (p SLO) describeFailure(share float64) string {
+	return formatPercent(share) + map[SLO]string{SLOWrite: " of API writes fail", SLORead: " of API reads fail",
+		SLOPodReplacement: " of lost pods are not replaced", SLOSchedule: " of new pods get no node",
+		SLOApp: " of requests to the application fail", SLOHeartbeat: " of the workers cannot send heartbeats"}[p]
 }
 
-func whats(promises []Promise) []string {
+func displayNames(promises []SLO) []string {
 	var all []string
 	for _, p := range promises {
 		all = append(all, p.What())
@@ -30,17 +30,17 @@ func whats(promises []Promise) []string {
 }
 
 // FormatNumber formats a number with two significant digits, since the failure rates are no more precise than that.
-func Digits(x float64) string {
+func FormatNumber(x float64) string {
 	switch {
 	case x < 0.005:
 		return "0"
 	case x < 10:
 		return strconv.FormatFloat(x, 'g', 2, 64)
 	}
-	return thousands(int(round(x)))
+	return formatThousands(int(roundToTwoDigits(x)))
 }
 
-func round(x float64) float64 {
+func roundToTwoDigits(x float64) float64 {
 	if x == 0 {
 		return 0
 	}
@@ -48,15 +48,15 @@ func round(x float64) float64 {
 	return math.Round(x/unit) * unit
 }
 
-func thousands(n int) string {
+func formatThousands(n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)
 	}
-	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
+	return fmt.Sprintf("%s,%03d", formatThousands(n/1000), n%1000)
 }
 
 // DescribeUnit turns a unit name into a phrase, such as "zone a", "the disk of cp-1" or "a hanging etcd on cp-1".
-func Spoken(name string) string {
+func DescribeUnit(name string) string {
 	if process, machine, is := strings.Cut(name, "@"); is {
 		return "a hanging " + process + " on " + machine
 	}
@@ -73,20 +73,20 @@ func Spoken(name string) string {
 }
 
 // DescribeSets describes sets of units concisely, as in "lb-1; any 2 of cp-1, cp-2, cp-3; worker-1 with cp-1 or cp-2".
-func Sets(sets [][]string) string {
+func DescribeSets(sets [][]string) string {
 	var spoken [][]string
 	for _, set := range sets {
 		var names []string
 		for _, name := range set {
-			names = append(names, Spoken(name))
+			names = append(names, DescribeUnit(name))
 		}
 		spoken = append(spoken, names)
 	}
-	return strings.Join(phrases(spoken), "; ")
+	return strings.Join(setPhrases(spoken), "; ")
 }
 
 // setPhrases returns phrases that describe the sets. Each phrase covers as many sets of the same size as possible.
-func phrases(sets [][]string) []string {
+func setPhrases(sets [][]string) []string {
 	var said []string
 	for len(sets) > 0 {
 		size := len(sets[0])
@@ -95,32 +95,32 @@ func phrases(sets [][]string) []string {
 			continue
 		}
 		alike := slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return len(s) != size })
-		phrase, told := listed(alike[0], "and"), alike
-		if group := anyOf(alike); len(group) > size {
+		phrase, covered := joinWords(alike[0], "and"), alike
+		if group := findAnyKGroup(alike); len(group) > size {
 			phrase = fmt.Sprintf("any %d of %s", size, strings.Join(group, ", "))
-			told = within(alike, group)
+			covered = subsetsOf(alike, group)
 		} else if len(alike) > 1 {
-			phrase, told = product(alike)
+			phrase, covered = productPhrase(alike)
 		}
 		said = append(said, phrase)
-		sets = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return has(told, s) })
+		sets = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return containsSet(covered, s) })
 	}
 	return said
 }
 
-func has(sets [][]string, set []string) bool {
+func containsSet(sets [][]string, set []string) bool {
 	return slices.ContainsFunc(sets, func(s []string) bool { return slices.Equal(s, set) })
 }
 
 // subsetsOf returns the sets whose units are all in group.
-func within(sets [][]string, group []string) [][]string {
+func subsetsOf(sets [][]string, group []string) [][]string {
 	outside := func(part string) bool { return !slices.Contains(group, part) }
 	return slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return slices.ContainsFunc(s, outside) })
 }
 
 // findAnyKGroup grows the first set, of size k, into a group of units in which every combination of k units is one of
 // the sets.
-func anyOf(sets [][]string) []string {
+func findAnyKGroup(sets [][]string) []string {
 	group, size := slices.Clone(sets[0]), len(sets[0])
 	for _, set := range sets {
 		for _, part := range set {
@@ -128,7 +128,7 @@ func anyOf(sets [][]string) []string {
 			for i := range size {
 				all = all * (len(larger) - i) / (i + 1) // binomial coefficient
 			}
-			if !slices.Contains(group, part) && len(within(sets, larger)) == all {
+			if !slices.Contains(group, part) && len(subsetsOf(sets, larger)) == all {
 				group = larger
 			}
 		}
@@ -138,7 +138,7 @@ func anyOf(sets [][]string) []string {
 
 // productPhrase describes as many sets as possible in the form "a or b with c or d", and returns the phrase and the
 // sets it covers.
-func product(sets [][]string) (phrase string, told [][]string) {
+func productPhrase(sets [][]string) (phrase string, covered [][]string) {
 	rests := map[string][][]string{} // for each unit, the remaining units of every set that contains it
 	var parts []string
 	for _, set := range sets {
@@ -157,19 +157,19 @@ func product(sets [][]string) (phrase string, told [][]string) {
 				same = append(same, other)
 			}
 		}
-		if n := len(same) * len(rests[part]); n < len(told) || n == len(told) && len(same) >= fewest {
+		if n := len(same) * len(rests[part]); n < len(covered) || n == len(covered) && len(same) >= fewest {
 			continue
 		}
 		fewest = len(same)
-		phrase = listed(same, "or") + " with " + listed(phrases(rests[part]), "or")
-		told = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool {
+		phrase = joinWords(same, "or") + " with " + joinWords(setPhrases(rests[part]), "or")
+		covered = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool {
 			return !slices.ContainsFunc(same, func(p string) bool { return slices.Contains(s, p) })
 		})
 	}
-	return phrase, told
+	return phrase, covered
 }
 
-func listed(words []string, last string) string {
+func joinWords(words []string, last string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
 	}

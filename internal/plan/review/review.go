@@ -30,7 +30,7 @@ import (
 )
 
 //go:embed review.html
-var markup string
+var htmlTemplate string
 
 // Style is the CSS that a review document needs in addition to the style sheet shared by all pages.
 //
@@ -48,19 +48,19 @@ type Document struct {
 }
 
 // HTML writes the document as a standalone HTML page.
-func (d *Document) HTML(w io.Writer) error { return d.fill(w, "alone") }
+func (d *Document) HTML(w io.Writer) error { return d.render(w, "alone") }
 
 // Article renders the document as an HTML fragment for a page that already includes the style sheets.
 func (d *Document) Article() (template.HTML, error) {
 	var text strings.Builder
-	err := d.fill(&text, "article")
+	err := d.render(&text, "article")
 	return template.HTML(text.String()), err
 }
 
-func (d *Document) fill(w io.Writer, name string) error {
+func (d *Document) render(w io.Writer, name string) error {
 	var cited []string // commands, in the order in which the document first cites them
-	functions := template.FuncMap{"question": question, "choice": choiceOf, "minutes": minutesChart, "times": timesChart,
-		"main": (*outage.Review).Main, "deciding": deciding, "what": outage.Promise.What,
+	functions := template.FuncMap{"question": question, "choice": summarizeTopology, "minutes": downtimeChart, "times": latencyChart,
+		"main": (*outage.Review).PrimarySLOs, "deciding": decisiveSLOs, "what": outage.SLO.What,
 		"sheet": func() template.CSS { return template.CSS(Style) }, "cited": func() []string { return cited },
 		"cite": func(command string) int {
 			if !slices.Contains(cited, command) {
@@ -68,18 +68,18 @@ func (d *Document) fill(w io.Writer, name string) error {
 			}
 			return slices.Index(cited, command) + 1
 		},
-		"named": d.named,
+		"named": d.highlightNames,
 		"sourced": func(assumption string) []string {
 			says, source, _ := strings.Cut(assumption, " Source")
 			return []string{says, strings.TrimSuffix("Source"+source, "Source")}
 		},
 		"next": func(i int) int { return i + 1 }}
-	maps.Copy(functions, words())
-	return pages.Fill(w, markup+`{{template "`+name+`" .}}`, functions, d)
+	maps.Copy(functions, templateFuncs())
+	return pages.Render(w, htmlTemplate+`{{template "`+name+`" .}}`, functions, d)
 }
 
 // highlightNames returns the sentence as HTML with topology names highlighted, since many of them are ordinary words.
-func (d *Document) named(sentence string) template.HTML {
+func (d *Document) highlightNames(sentence string) template.HTML {
 	var names []string
 	for _, t := range d.Topologies {
 		names = append(names, regexp.QuoteMeta(template.HTMLEscapeString(t.Name)))
@@ -98,35 +98,35 @@ func question(d *Document) string {
 
 // decisiveSLOs returns the SLOs that the document shows in detail: API writes, and any SLO for which one topology is
 // clearly worse than another.
-func deciding(r *outage.Review) []outage.Promise {
-	return slices.DeleteFunc(r.Main(), func(p outage.Promise) bool {
-		return p != outage.Write && !slices.Contains(r.Sensitivity[0].Behind[p], true)
+func decisiveSLOs(r *outage.Review) []outage.SLO {
+	return slices.DeleteFunc(r.PrimarySLOs(), func(p outage.SLO) bool {
+		return p != outage.SLOWrite && !slices.Contains(r.Sensitivity[0].Behind[p], true)
 	})
 }
 
 // topologySummary describes one compared topology for the HTML template.
-type choice struct {
+type topologySummary struct {
 	*scenario.Topology
 	Zones    [][]string // one list per zone: the zone's name followed by its machines
 	Settings []string
 	File     bool // true if the topology was loaded from a file
 }
 
-func choiceOf(t *scenario.Topology) choice {
-	c := choice{Topology: t, File: t.Value != t.Of, Settings: []string{"Kubernetes " + t.Spec.Kubernetes}}
-	if trip := t.Spec.RoundTrip(); trip > 0 {
-		c.Settings = append(c.Settings, "round trip between etcd members "+runner.Latency(trip))
+func summarizeTopology(t *scenario.Topology) topologySummary {
+	c := topologySummary{Topology: t, File: t.Value != t.Of, Settings: []string{"Kubernetes " + t.Spec.Kubernetes}}
+	if trip := t.Spec.EtcdRoundTrip(); trip > 0 {
+		c.Settings = append(c.Settings, "round trip between etcd members "+runner.FormatLatency(trip))
 	}
 	if p99 := max(t.Spec.Network.LatencyP99, t.Spec.Network.BetweenZonesP99); p99 > 0 {
-		c.Settings = append(c.Settings, "p99 of one way "+runner.Latency(p99))
+		c.Settings = append(c.Settings, "p99 of one way "+runner.FormatLatency(p99))
 	}
-	c.Settings = append(c.Settings, "fsync "+runner.Latency(t.Spec.Fsync))
+	c.Settings = append(c.Settings, "fsync "+runner.FormatLatency(t.Spec.Fsync))
 	if t.Spec.FsyncP99 > 0 {
-		c.Settings = append(c.Settings, "its p99 "+runner.Latency(t.Spec.FsyncP99))
+		c.Settings = append(c.Settings, "its p99 "+runner.FormatLatency(t.Spec.FsyncP99))
 	}
 	if load := t.Spec.Load; load != (spec.Load{}) {
 		c.Settings = append(c.Settings, fmt.Sprintf("the load of %d nodes, and %d more writes a second",
-			max(load.Nodes, t.Spec.Nodes()), load.Writes))
+			max(load.Nodes, t.Spec.NodeCount()), load.Writes))
 	}
 	for _, component := range slices.Sorted(maps.Keys(t.Spec.Flags)) {
 		for _, f := range t.Spec.Flags[component] {
@@ -150,7 +150,7 @@ func choiceOf(t *scenario.Topology) choice {
 	}
 	for i, zone := range c.Zones {
 		if n := workers[zone[0]]; n > 0 {
-			c.Zones[i] = append(zone, story.Count(n, "worker"))
+			c.Zones[i] = append(zone, story.CountNoun(n, "worker"))
 		}
 	}
 	return c
@@ -195,8 +195,8 @@ func newChart(most float64, write func(float64) string) (*chart, func(low, high 
 
 // downtimeChart charts the annual downtime for SLO p, with its confidence interval and the range from halved to doubled
 // failure rates.
-func minutesChart(r *outage.Review, p outage.Promise) *chart {
-	low, high := r.Sensitivity[outage.Halved].Minutes[p], r.Sensitivity[outage.Doubled].Minutes[p]
+func downtimeChart(r *outage.Review, p outage.SLO) *chart {
+	low, high := r.Sensitivity[outage.HalvedRatesIndex].Minutes[p], r.Sensitivity[outage.DoubledRatesIndex].Minutes[p]
 	most := slices.Max(high)
 	for _, t := range r.Topologies {
 		most = max(most, t.Promises[p].MinutesPerYear.High)
@@ -205,21 +205,21 @@ func minutesChart(r *outage.Review, p outage.Promise) *chart {
 	for i, t := range r.Topologies {
 		m := &t.Promises[p].MinutesPerYear
 		c.Bars = append(c.Bars, bar{Name: t.Name, Text: m.Range(), Dot: span(0, m.Total())[1], Thick: span(m.Low, m.High),
-			Thin: span(low[i], high[i]), Note: outage.Digits(low[i]) + " to " + outage.Digits(high[i])})
+			Thin: span(low[i], high[i]), Note: outage.FormatNumber(low[i]) + " to " + outage.FormatNumber(high[i])})
 	}
 	return c
 }
 
 // latencyChart charts the write latency of each healthy cluster.
-func timesChart(r *outage.Review) *chart {
+func latencyChart(r *outage.Review) *chart {
 	most := 0.0
 	for _, t := range r.Topologies {
-		most = max(most, t.Notable()[0].Write.P99)
+		most = max(most, t.NotableLatencies()[0].Write.P99)
 	}
-	c, span := newChart(most, outage.Latency)
+	c, span := newChart(most, outage.FormatLatency)
 	for _, t := range r.Topologies {
-		w := t.Notable()[0].Write
-		c.Bars = append(c.Bars, bar{Name: t.Name, Text: outage.Latency(w.P50), Note: "p99 " + outage.Latency(w.P99),
+		w := t.NotableLatencies()[0].Write
+		c.Bars = append(c.Bars, bar{Name: t.Name, Text: outage.FormatLatency(w.P50), Note: "p99 " + outage.FormatLatency(w.P99),
 			Dot: span(0, w.P50)[1], Thick: span(w.P50, w.P90), Thin: span(w.P50, w.P99)})
 	}
 	return c

@@ -13,67 +13,67 @@ import (
 )
 
 //go:embed review.txt
-var text string
+var textTemplate string
 
 // Text writes the review as plain text: the answer, the tables, the conclusions and the underlying assumptions.
 func (d *Document) Text(page layout.Page) error {
-	page.Say("%s", d.Answer.Verdict)
+	page.Print("%s", d.Answer.Verdict)
 	for _, f := range d.Answer.Findings {
-		page.Say("- %s: %s", f.Topic, f.Text)
+		page.Print("- %s: %s", f.Topic, f.Text)
 		for _, run := range f.Runs {
-			page.Say("    %s", layout.Whole("$ "+run))
+			page.Print("    %s", layout.NoBreak("$ "+run))
 		}
 	}
 	rows := [][]string{{"UNAVAILABLE", "MINUTES A YEAR", "LONGEST OUTAGE", "REQUESTS FAIL UNTIL THE REPAIR OF"}}
 	times := [][]string{{"HOW SLOW", "WRITE p50", "p90", "p99", "READ p50", "p90", "p99"}}
 	for _, t := range d.Topologies {
 		rows = append(rows, []string{""}, []string{fmt.Sprintf("%s: %d machines", t.Name, t.Machines)})
-		for _, l := range lossesOf(t) {
+		for _, l := range downtimeRows(t) {
 			rows = append(rows, []string{"  " + l.Lost, l.Minutes, l.Longest, l.Stopped})
 		}
 		times = append(times, []string{t.Name})
-		for _, state := range t.Notable() {
-			times = append(times, append([]string{"  " + when(state)}, percentiles(state)...))
+		for _, state := range t.NotableLatencies() {
+			times = append(times, append([]string{"  " + describeState(state)}, formatPercentiles(state)...))
 		}
 	}
 	for _, table := range [][][]string{rows, times} {
-		page.Say("")
+		page.Print("")
 		page.Table(table)
 	}
-	page.Say("Each request opens a new connection from outside the zones. That costs two or three round trips, which " +
+	page.Print("Each request opens a new connection from outside the zones. That costs two or three round trips, which " +
 		"a client beside an API server does not pay.\n")
-	return page.Fill(text, words(), d)
+	return page.Render(textTemplate, templateFuncs(), d)
 }
 
 // describeState names the cluster state of a latency result, and adds the percentage of failed requests if it is at
 // least 1%.
-func when(t outage.Times) string {
+func describeState(t outage.LatencyResult) string {
 	if share := max(t.Write.Failed, t.Read.Failed); share >= 0.01 {
-		return fmt.Sprintf("%s (%s %% fail)", t.When, outage.Digits(100*share))
+		return fmt.Sprintf("%s (%s %% fail)", t.State, outage.FormatNumber(100*share))
 	}
-	return t.When
+	return t.State
 }
 
 // formatPercentiles returns the formatted p50, p90 and p99 latency of writes, followed by those of reads.
-func percentiles(t outage.Times) (all []string) {
+func formatPercentiles(t outage.LatencyResult) (all []string) {
 	for _, seconds := range []float64{t.Write.P50, t.Write.P90, t.Write.P99, t.Read.P50, t.Read.P90, t.Read.P99} {
-		all = append(all, outage.Latency(seconds))
+		all = append(all, outage.FormatLatency(seconds))
 	}
 	return all
 }
 
 // exceededLimit is a published recommended limit, together with the topologies that exceed it by the same amount.
-type crossing struct {
-	runner.Crossing
+type exceededLimit struct {
+	runner.GuidelineViolation
 	Names []string
 }
 
-func crossings(d *Document) (all []crossing) {
+func exceededLimits(d *Document) (all []exceededLimit) {
 	for _, t := range d.Topologies {
 		for _, c := range t.Guidance {
-			i := slices.IndexFunc(all, func(o crossing) bool { return o.Crossing == c })
+			i := slices.IndexFunc(all, func(o exceededLimit) bool { return o.GuidelineViolation == c })
 			if i < 0 {
-				i, all = len(all), append(all, crossing{Crossing: c})
+				i, all = len(all), append(all, exceededLimit{GuidelineViolation: c})
 			}
 			all[i].Names = append(all[i].Names, t.Name)
 		}
@@ -82,14 +82,14 @@ func crossings(d *Document) (all []crossing) {
 }
 
 // templateFuncs returns the functions shared by the text and HTML templates.
-func words() map[string]any {
-	return map[string]any{"losses": lossesOf, "notable": (*outage.Result).Notable, "crossings": crossings,
-		"when": when, "percentiles": percentiles, "digits": outage.Digits, "join": strings.Join, "whole": layout.Whole,
-		"often": (*outage.Restored).Often, "length": outage.Length}
+func templateFuncs() map[string]any {
+	return map[string]any{"losses": downtimeRows, "notable": (*outage.Result).NotableLatencies, "crossings": exceededLimits,
+		"when": describeState, "percentiles": formatPercentiles, "digits": outage.FormatNumber, "join": strings.Join, "whole": layout.NoBreak,
+		"often": (*outage.RestoreCost).Frequency, "length": outage.FormatSeconds}
 }
 
 // downtimeRow is one row of a topology's downtime table. SLOs with identical results share a row.
-type loss struct {
+type downtimeRow struct {
 	Lost    string // the SLO names, such as "API writes, API reads"
 	Minutes string // minutes of downtime per year
 	Longest string // length of the longest outage
@@ -98,23 +98,23 @@ type loss struct {
 }
 
 // downtimeRows returns the rows of a topology's downtime table.
-func lossesOf(r *outage.Result) (all []loss) {
-	for _, p := range outage.Promises() {
+func downtimeRows(r *outage.Result) (all []downtimeRow) {
+	for _, p := range outage.AllSLOs() {
 		sum := r.Promises[p]
 		if sum == nil {
 			continue
 		}
 		var failed []string
 		for _, name := range sum.Worst.Failed {
-			failed = append(failed, outage.Spoken(name))
+			failed = append(failed, outage.DescribeUnit(name))
 		}
-		stopped := outage.Sets(sum.Minimal)
+		stopped := outage.DescribeSets(sum.MinimalCutSets)
 		if stopped == "" && strings.HasPrefix(sum.Worst.Outage, "until ") { // minimal cut sets exclude common-cause failures
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
-		one := loss{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),
+		one := downtimeRow{p.What(), sum.MinutesPerYear.Range(), sum.Worst.Outage, strings.Join(failed, ", then "),
 			cmp.Or(stopped, "nothing that was tested")}
-		if i := slices.IndexFunc(all, func(l loss) bool { l.Lost = one.Lost; return l == one }); i >= 0 {
+		if i := slices.IndexFunc(all, func(l downtimeRow) bool { l.Lost = one.Lost; return l == one }); i >= 0 {
 			all[i].Lost += ", " + one.Lost
 		} else {
 			all = append(all, one)

@@ -14,8 +14,8 @@ import (
 )
 
 // missingPods returns, for each workload, the pods that are not serving and the reason for each.
-func (t *tally) absent() map[string][]Absent {
-	list, seen := map[string][]Absent{}, map[string]bool{}
+func (t *podTracker) missingPods() map[string][]MissingPod {
+	list, seen := map[string][]MissingPod{}, map[string]bool{}
 	for _, obj := range t.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		name := t.workloadOf(pod)
@@ -23,13 +23,13 @@ func (t *tally) absent() map[string][]Absent {
 		if name == "" || t.counted[pod.UID] != nil {
 			continue
 		}
-		if why := t.why(pod); why != "" {
-			list[name] = append(list[name], Absent{api.KeyOf(pod).String(), why})
+		if why := t.whyNotServing(pod); why != "" {
+			list[name] = append(list[name], MissingPod{api.KeyOf(pod).String(), why})
 		}
 	}
-	for _, g := range t.order {
+	for _, g := range t.sorted {
 		if !seen[g.name] && strings.HasPrefix(g.name, "pod/") {
-			list[g.name] = []Absent{{strings.TrimPrefix(g.name, "pod/"), unreplaced(g.operator)}}
+			list[g.name] = []MissingPod{{strings.TrimPrefix(g.name, "pod/"), whyNotReplaced(g.operator)}}
 		}
 	}
 	return list
@@ -37,17 +37,17 @@ func (t *tally) absent() map[string][]Absent {
 
 // unexpectedlyNotReady returns the pods that are Ready in the real cluster but not in its simulated copy, before any
 // disruption.
-func (t *tally) notReady(d *dump.Dump) (list []Absent) {
+func (t *podTracker) unexpectedlyNotReady(d *dump.Dump) (list []MissingPod) {
 	for _, obj := range t.world.Objects(api.Pods) {
-		if pod := obj.(*corev1.Pod); d.WasReady(pod) && !serves(pod) {
-			list = append(list, Absent{api.KeyOf(pod).String(), t.why(pod)})
+		if pod := obj.(*corev1.Pod); d.WasReady(pod) && !isServing(pod) {
+			list = append(list, MissingPod{api.KeyOf(pod).String(), t.whyNotServing(pod)})
 		}
 	}
 	return list
 }
 
 // whyNotServing explains why a pod is not serving. It returns "" if the pod is being replaced by another.
-func (t *tally) why(pod *corev1.Pod) string {
+func (t *podTracker) whyNotServing(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Message
@@ -57,7 +57,7 @@ func (t *tally) why(pod *corev1.Pod) string {
 	dead := node != "" && !t.up[node]
 	switch {
 	case dead && owner == nil:
-		return unreplaced(dump.OperatorOf(pod))
+		return whyNotReplaced(dump.OperatorOf(pod))
 	case dead && owner.Kind == "StatefulSet":
 		return "a StatefulSet replaces a pod only after its node has confirmed that it ended, and a lost node cannot"
 	case dead && pod.DeletionTimestamp == nil:
@@ -74,15 +74,15 @@ func (t *tally) why(pod *corev1.Pod) string {
 }
 
 // whyNotEvicted explains why a pod is still bound to its lost node.
-func (t *tally) whyNotEvicted(pod *corev1.Pod) string {
+func (t *podTracker) whyNotEvicted(pod *corev1.Pod) string {
 	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
-	tolerates := api.Tolerating(pod.Spec.Tolerations, taint)
+	tolerates := api.FindToleration(pod.Spec.Tolerations, taint)
 	switch {
 	case !t.world.Etcd().Quorum:
 		return "etcd has no quorum, so nothing can be replaced"
 	case tolerates != nil && tolerates.TolerationSeconds == nil:
 		return "it tolerates the taint " + taint.Key + " without tolerationSeconds, so it is never evicted from a lost node"
-	case tolerates != nil && *tolerates.TolerationSeconds > usualToleration:
+	case tolerates != nil && *tolerates.TolerationSeconds > defaultTolerationSeconds:
 		return fmt.Sprintf("it tolerates the taint %s for %d seconds, and is evicted only then", taint.Key,
 			*tolerates.TolerationSeconds)
 	}
@@ -91,11 +91,11 @@ func (t *tally) whyNotEvicted(pod *corev1.Pod) string {
 
 // defaultTolerationSeconds is how long a pod stays on a lost node by default, as set by the DefaultTolerationSeconds
 // admission plugin.
-const usualToleration = 300
+const defaultTolerationSeconds = 300
 
 // whyNotReplaced explains why a pod that belongs to no workload is not replaced. operator is the result of
 // dump.OperatorOf for the pod.
-func unreplaced(operator string) string {
+func whyNotReplaced(operator string) string {
 	if operator != "" {
 		return "an operator would replace it, and none runs in the copy"
 	}
@@ -104,8 +104,8 @@ func unreplaced(operator string) string {
 
 // blockedEvictions returns the pods that a drain left on a node, each with the PodDisruptionBudget that blocks its
 // eviction.
-func (t *tally) blocked(node string) []Blocked {
-	list := []Blocked{}
+func (t *podTracker) blockedEvictions(node string) []BlockedEviction {
+	list := []BlockedEviction{}
 	name := strings.TrimPrefix(node, "node/")
 	for _, obj := range t.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
@@ -116,17 +116,17 @@ func (t *tally) blocked(node string) []Blocked {
 		}
 		for _, obj := range t.world.Objects(api.PodDisruptionBudgets) {
 			budget := obj.(*policyv1.PodDisruptionBudget)
-			if budget.Namespace != pod.Namespace || budget.Status.DisruptionsAllowed > 0 || !selects(budget, pod) {
+			if budget.Namespace != pod.Namespace || budget.Status.DisruptionsAllowed > 0 || !pdbSelects(budget, pod) {
 				continue
 			}
-			list = append(list, Blocked{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), wants(budget)})
+			list = append(list, BlockedEviction{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), whyPDBBlocks(budget)})
 		}
 	}
 	return list
 }
 
 // whyPDBBlocks explains why a PodDisruptionBudget allows no eviction.
-func wants(budget *policyv1.PodDisruptionBudget) string {
+func whyPDBBlocks(budget *policyv1.PodDisruptionBudget) string {
 	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
 	if healthy < desired {
 		return fmt.Sprintf("wants %d healthy pods and has %d", desired, healthy)
@@ -134,7 +134,7 @@ func wants(budget *policyv1.PodDisruptionBudget) string {
 	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
 }
 
-func selects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+func pdbSelects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
 	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
 	return err == nil && selector.Matches(labels.Set(pod.Labels))
 }

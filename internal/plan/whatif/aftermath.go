@@ -21,46 +21,46 @@ import (
 
 // capacityResult holds the capacity findings of one run: which pods are not running once the cluster has settled, and
 // why.
-type aftermath struct {
+type capacityResult struct {
 	Capacity
-	*scene
-	unmet   fwk.Resource // total resource requests of the pods that are stuck
-	lacking []newNode    // additional nodes that would accommodate the pods that do not fit
+	*lossRun
+	stuckRequests fwk.Resource // total resource requests of the pods that are stuck
+	neededNodes   []newNode    // additional nodes that would accommodate the pods that do not fit
 }
 
 // lossRun is a simulated loss of nodes, together with a snapshot of the cluster taken before the loss.
-type scene struct {
-	*tally
-	dump     *dump.Dump
-	event    Event
-	extra    []newNode // nodes that the capacity search added for this run
-	features *fwk.Features
-	nodes    []*corev1.Node
-	pods     []*corev1.Pod
-	was      map[types.UID]*corev1.Pod
-	refused  map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
-	tight    map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
+type lossRun struct {
+	*podTracker
+	dump              *dump.Dump
+	event             Disruption
+	addedNodes        []newNode // nodes that the capacity search added for this run
+	features          *fwk.Features
+	nodes             []*corev1.Node
+	pods              []*corev1.Pod
+	podsBefore        map[types.UID]*corev1.Pod
+	rejectedBefore    map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
+	pdbsBlockedBefore map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
 }
 
 // newCapacityResult takes a snapshot of the cluster before the loss and returns an empty result.
-func newAftermath(t *tally, d *dump.Dump, e Event) *aftermath {
-	s := &scene{tally: t, dump: d, event: e, features: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
-		nodes: objects[*corev1.Node](t, api.Nodes), was: map[types.UID]*corev1.Pod{}, refused: map[types.UID]int{},
-		tight: map[types.UID]bool{}}
+func newCapacityResult(t *podTracker, d *dump.Dump, e Disruption) *capacityResult {
+	s := &lossRun{podTracker: t, dump: d, event: e, features: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
+		nodes: dumpBuilder[*corev1.Node](t, api.Nodes), podsBefore: map[types.UID]*corev1.Pod{}, rejectedBefore: map[types.UID]int{},
+		pdbsBlockedBefore: map[types.UID]bool{}}
 	for _, pod := range s.pods {
-		s.was[pod.UID] = pod
+		s.podsBefore[pod.UID] = pod
 	}
-	for _, set := range objects[*appsv1.ReplicaSet](t, api.ReplicaSets) {
-		s.refused[set.UID], _ = notCreated(set)
+	for _, set := range dumpBuilder[*appsv1.ReplicaSet](t, api.ReplicaSets) {
+		s.rejectedBefore[set.UID], _ = rejectedReplicas(set)
 	}
-	for _, budget := range objects[*policyv1.PodDisruptionBudget](t, api.PodDisruptionBudgets) {
-		s.tight[budget.UID] = budget.Status.DisruptionsAllowed == 0
+	for _, budget := range dumpBuilder[*policyv1.PodDisruptionBudget](t, api.PodDisruptionBudgets) {
+		s.pdbsBlockedBefore[budget.UID] = budget.Status.DisruptionsAllowed == 0
 	}
-	return &aftermath{scene: s, Capacity: Capacity{Extended: []Amount{}, Waiting: []Obstacle{}, Obstacles: []Obstacle{},
-		Budgets: []Budget{}}}
+	return &capacityResult{lossRun: s, Capacity: Capacity{Extended: []ResourceUsage{}, Waiting: []Obstacle{}, Obstacles: []Obstacle{},
+		Budgets: []BlockingPDB{}}}
 }
 
-func objects[T api.Object](t *tally, resource *api.Resource) (all []T) {
+func dumpBuilder[T api.Object](t *podTracker, resource *api.Resource) (all []T) {
 	for _, obj := range t.world.Objects(resource) {
 		all = append(all, obj.(T))
 	}
@@ -68,8 +68,8 @@ func objects[T api.Object](t *tally, resource *api.Resource) (all []T) {
 }
 
 // livePods returns the pods that are not in a terminal phase.
-func (t *tally) livePods() []*corev1.Pod {
-	return slices.DeleteFunc(objects[*corev1.Pod](t, api.Pods), func(pod *corev1.Pod) bool {
+func (t *podTracker) livePods() []*corev1.Pod {
+	return slices.DeleteFunc(dumpBuilder[*corev1.Pod](t, api.Pods), func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 	})
 }
@@ -81,10 +81,10 @@ func ownedBy(pod *corev1.Pod, kinds ...string) bool {
 }
 
 // isPerNodePod reports whether a pod is a DaemonSet or mirror pod, which exists only as long as its node does.
-func ofItsNode(pod *corev1.Pod) bool { return ownedBy(pod, "DaemonSet", "Node") }
+func isPerNodePod(pod *corev1.Pod) bool { return ownedBy(pod, "DaemonSet", "Node") }
 
 // rejectedReplicas returns how many pods of a ReplicaSet the API server refuses to create, and the error message.
-func notCreated(set *appsv1.ReplicaSet) (int, string) {
+func rejectedReplicas(set *appsv1.ReplicaSet) (int, string) {
 	for _, c := range set.Status.Conditions {
 		if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue && set.Spec.Replicas != nil {
 			return int(*set.Spec.Replicas - set.Status.Replicas), c.Message
@@ -95,18 +95,18 @@ func notCreated(set *appsv1.ReplicaSet) (int, string) {
 
 // maxTolerationSeconds is the longest toleration for which the analysis still waits for a pod on a lost node to be
 // replaced. A heuristic: twice the default.
-const longestToleration = 2 * usualToleration
+const maxTolerationSeconds = 2 * defaultTolerationSeconds
 
 // maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes. The node
 // controller taints one node per zone every 10s (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs
 // off for up to 1000s.
-func settlesWithin(nodes int) time.Duration {
-	return time.Duration(10*nodes+longestToleration+1000) * time.Second
+func maxSettleTime(nodes int) time.Duration {
+	return time.Duration(10*nodes+maxTolerationSeconds+1000) * time.Second
 }
 
 // settle continues the simulation until all evictions have finished and nothing has changed for a while, then counts
 // the missing pods.
-func (a *aftermath) settle() error {
+func (a *capacityResult) settle() error {
 	const quiet = 20 * time.Second // A heuristic: twice the scheduler's maximum backoff.
 	lost := 0
 	for _, node := range a.nodes {
@@ -114,65 +114,65 @@ func (a *aftermath) settle() error {
 			lost++
 		}
 	}
-	end := scenario.LostAt + settlesWithin(lost)
-	for was := (unsettled{}); a.controlled(); {
-		is := a.unsettled()
-		if is != was || is.coming > 0 || a.Settled == 0 {
-			a.Settled = math.Floor((a.run.Now() - scenario.LostAt).Seconds())
+	end := scenario.DisruptionTime + maxSettleTime(lost)
+	for was := (unsettledPods{}); a.canReplacePods(); {
+		is := a.countUnsettled()
+		if is != was || is.awaitingReplacement > 0 || a.Settled == 0 {
+			a.Settled = math.Floor((a.run.Now() - scenario.DisruptionTime).Seconds())
 		}
-		if is == was && is.coming == 0 || a.run.Now() >= end || a.run.Ended() {
+		if is == was && is.awaitingReplacement == 0 || a.run.Now() >= end || a.run.Ended() {
 			break
 		}
 		was = is
-		if err := a.run.Reach(a.run.Now() + quiet); err != nil {
+		if err := a.run.RunUntil(a.run.Now() + quiet); err != nil {
 			return err
 		}
 	}
 	a.recount()
 	a.findMissing()
-	a.findRefused()
-	a.findBudgets()
-	a.sumUp()
+	a.findRejected()
+	a.findBlockingPDBs()
+	a.sumResources()
 	return nil
 }
 
 // canReplacePods reports whether the control plane is still able to replace pods.
-func (s *scene) controlled() bool {
-	return s.world.Etcd().Quorum && (s.dump.Managed() || slices.ContainsFunc(s.dump.Masters(), func(name string) bool {
+func (s *lossRun) canReplacePods() bool {
+	return s.world.Etcd().Quorum && (s.dump.Managed() || slices.ContainsFunc(s.dump.ControlPlaneNodes(), func(name string) bool {
 		return s.up[strings.TrimPrefix(name, "control-plane/")]
 	}))
 }
 
 // unsettledPods counts the pods whose state may still change.
-type unsettled struct {
-	coming            int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
-	pending, starting int
+type unsettledPods struct {
+	awaitingReplacement int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
+	pending, starting   int
 }
 
-func (s *scene) unsettled() (n unsettled) {
+func (s *lossRun) countUnsettled() (n unsettledPods) {
 	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 	for _, pod := range s.livePods() {
 		node := pod.Spec.NodeName
 		switch {
-		case ofItsNode(pod) || pod.DeletionTimestamp != nil:
+		case isPerNodePod(pod) || pod.DeletionTimestamp != nil:
 		case node == "" && pod.Status.NominatedNodeName != "":
-			n.coming++
+			n.awaitingReplacement++
 		case node == "":
 			n.pending++
 		case !s.up[node]:
-			if t := api.Tolerating(pod.Spec.Tolerations, taint); t == nil ||
-				t.TolerationSeconds != nil && *t.TolerationSeconds <= longestToleration {
-				n.coming++
+			if t := api.FindToleration(pod.Spec.Tolerations, taint); t == nil ||
+				t.TolerationSeconds != nil && *t.TolerationSeconds <= maxTolerationSeconds {
+				n.awaitingReplacement++
 			}
-		case !serves(pod):
+		case !isServing(pod):
 			n.starting++
 		}
 	}
-	for _, set := range objects[*appsv1.ReplicaSet](s.tally, api.ReplicaSets) {
+	for _, set := range dumpBuilder[*appsv1.ReplicaSet](s.podTracker, api.ReplicaSets) {
 		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
 		// indefinitely.
-		if missing, why := notCreated(set); !strings.Contains(why, "requested: count/pods") {
-			n.coming += max(missing-s.refused[set.UID], 0)
+		if missing, why := rejectedReplicas(set); !strings.Contains(why, "requested: count/pods") {
+			n.awaitingReplacement += max(missing-s.rejectedBefore[set.UID], 0)
 		}
 	}
 	return n
@@ -181,11 +181,11 @@ func (s *scene) unsettled() (n unsettled) {
 // sumResources compares the workloads' resource requests before the loss with the allocatable resources of the
 // surviving nodes. A node counts only if it is not cordoned and some workload can run on it. Pods on other surviving
 // nodes stay where they are and are excluded.
-func (a *aftermath) sumUp() {
+func (a *capacityResult) sumResources() {
 	var left, requested fwk.Resource
 	counts := map[string]bool{}
 	for _, node := range a.nodes {
-		if a.up[node.Name] && !node.Spec.Unschedulable && !dump.Reserved(node) && a.tolerated(node) {
+		if a.up[node.Name] && !node.Spec.Unschedulable && !dump.IsReservedForControlPlane(node) && a.isTolerated(node) {
 			has := fwk.NewResource(node.Status.Allocatable)
 			left.Add(&has, 1)
 			left.AllowedPodNumber += has.AllowedPodNumber
@@ -195,10 +195,10 @@ func (a *aftermath) sumUp() {
 	for _, pod := range a.pods {
 		node, requests := pod.Spec.NodeName, fwk.PodRequests(&pod.Spec, a.features, false)
 		switch {
-		case ofItsNode(pod) && counts[node]:
+		case isPerNodePod(pod) && counts[node]:
 			left.Add(&requests, -1)
 			left.AllowedPodNumber--
-		case ofItsNode(pod):
+		case isPerNodePod(pod):
 		case node == "":
 			a.Pending++
 		case counts[node] || !a.up[node]:
@@ -206,9 +206,9 @@ func (a *aftermath) sumUp() {
 			requested.AllowedPodNumber++
 		}
 	}
-	amount := func(name corev1.ResourceName, unit float64) Amount {
-		in := func(r *fwk.Resource) float64 { return math.Round(float64(r.Of(name))/unit*1000) / 1000 }
-		return Amount{Requested: in(&requested), Left: in(&left), Stuck: in(&a.unmet)}
+	amount := func(name corev1.ResourceName, unit float64) ResourceUsage {
+		in := func(r *fwk.Resource) float64 { return math.Round(float64(r.Get(name))/unit*1000) / 1000 }
+		return ResourceUsage{Requested: in(&requested), Left: in(&left), Stuck: in(&a.stuckRequests)}
 	}
 	a.CPU, a.Memory = amount(corev1.ResourceCPU, 1000), amount(corev1.ResourceMemory, 1<<30)
 	a.Pods = amount(corev1.ResourcePods, 1)
@@ -221,19 +221,19 @@ func (a *aftermath) sumUp() {
 }
 
 // isTolerated reports whether a node has no taints, or some workload pod tolerates all its taints.
-func (s *scene) tolerated(node *corev1.Node) bool {
+func (s *lossRun) isTolerated(node *corev1.Node) bool {
 	lets := func(tolerations []corev1.Toleration) bool {
 		_, repels := fwk.FindUntoleratedTaint(node.Spec.Taints, tolerations)
 		return !repels
 	}
 	return lets(nil) || slices.ContainsFunc(s.pods, func(p *corev1.Pod) bool {
-		return !ofItsNode(p) && lets(p.Spec.Tolerations)
+		return !isPerNodePod(p) && lets(p.Spec.Tolerations)
 	})
 }
 
 // addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
 // workload.
-func note(all *[]Obstacle, o Obstacle) {
+func addObstacle(all *[]Obstacle, o Obstacle) {
 	i := slices.IndexFunc(*all, func(is Obstacle) bool { return is.Rule == o.Rule && is.Workload == o.Workload })
 	if i < 0 {
 		*all = append(*all, o)
@@ -244,83 +244,83 @@ func note(all *[]Obstacle, o Obstacle) {
 
 // obstacle returns an Obstacle for a single pod. Unlike the workload counts, it includes Jobs, because their pods also
 // need capacity.
-func (s *scene) obstacle(pod *corev1.Pod, rule, why string) Obstacle {
+func (s *lossRun) obstacle(pod *corev1.Pod, rule, why string) Obstacle {
 	name := s.workloadOf(pod)
 	if name == "" {
-		name = nameOf("job", pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
+		name = workloadName("job", pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name)
 	}
 	return Obstacle{Rule: rule, Workload: name, Pods: 1, Why: why}
 }
 
 // markStuck records a pod that would not run even with more nodes.
-func (a *aftermath) stuck(pod *corev1.Pod, rule, why string) {
-	a.count(&pod.Spec, a.obstacle(pod, rule, why))
+func (a *capacityResult) markStuck(pod *corev1.Pod, rule, why string) {
+	a.addStuck(&pod.Spec, a.obstacle(pod, rule, why))
 }
 
-func (a *aftermath) count(pod *corev1.PodSpec, o Obstacle) {
+func (a *capacityResult) addStuck(pod *corev1.PodSpec, o Obstacle) {
 	requests := fwk.PodRequests(pod, a.features, false)
-	a.unmet.Add(&requests, int64(o.Pods))
-	a.unmet.AllowedPodNumber += int64(o.Pods)
+	a.stuckRequests.Add(&requests, int64(o.Pods))
+	a.stuckRequests.AllowedPodNumber += int64(o.Pods)
 	a.Stuck += o.Pods
-	note(&a.Obstacles, o)
+	addObstacle(&a.Obstacles, o)
 }
 
 // findMissing classifies the pods that ran before the loss and no longer do, as well as their replacements that are not
 // running.
-func (a *aftermath) findMissing() {
+func (a *capacityResult) findMissing() {
 	var waiting, earlier, held []*corev1.Pod
-	now, controlled := map[types.UID]bool{}, a.controlled()
+	now, controlled := map[types.UID]bool{}, a.canReplacePods()
 	for _, pod := range a.livePods() {
 		now[pod.UID] = true
-		node, old := pod.Spec.NodeName, a.was[pod.UID]
+		node, old := pod.Spec.NodeName, a.podsBefore[pod.UID]
 		switch lost := node != "" && !a.up[node]; {
-		case ofItsNode(pod):
+		case isPerNodePod(pod):
 		case node == "" && old != nil:
 			earlier = append(earlier, pod)
 		case node == "" && cmp.Or(pod.Spec.SchedulerName, corev1.DefaultSchedulerName) != corev1.DefaultSchedulerName:
-			a.stuck(pod, "scheduler", "its scheduler, "+pod.Spec.SchedulerName+", does not run in the copy")
+			a.markStuck(pod, "scheduler", "its scheduler, "+pod.Spec.SchedulerName+", does not run in the copy")
 		case node == "":
 			waiting = append(waiting, pod)
 		case lost && !controlled:
-			a.stuck(pod, "control plane", "etcd has no quorum or no control plane node is left, so no pod is replaced")
+			a.markStuck(pod, "control plane", "etcd has no quorum or no control plane node is left, so no pod is replaced")
 		case lost && metav1.GetControllerOfNoCopy(pod) == nil:
-			a.stuck(pod, "no controller", a.why(pod))
+			a.markStuck(pod, "no controller", a.whyNotServing(pod))
 		case lost && pod.DeletionTimestamp == nil:
-			a.stuck(pod, "not evicted", a.whyNotEvicted(pod))
+			a.markStuck(pod, "not evicted", a.whyNotEvicted(pod))
 		case lost && ownedBy(pod, "StatefulSet"):
-			a.stuck(pod, "StatefulSet", "its pod stays Terminating until the node is deleted or has the taint "+
+			a.markStuck(pod, "StatefulSet", "its pod stays Terminating until the node is deleted or has the taint "+
 				corev1.TaintNodeOutOfService)
 			held = append(held, pod)
-		case lost || old != nil || serves(pod) || pod.DeletionTimestamp != nil:
+		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
 		case api.UsesClaim(pod, ""):
-			a.stuck(pod, "volume", "its new pod has a node, but does not start while its volume is attached to a lost one")
+			a.markStuck(pod, "volume", "its new pod has a node, but does not start while its volume is attached to a lost one")
 		default:
-			a.stuck(pod, "not ready", a.why(pod))
+			a.markStuck(pod, "not ready", a.whyNotServing(pod))
 		}
 	}
 	for _, pod := range a.pods {
 		bare := metav1.GetControllerOfNoCopy(pod) == nil
 		switch node := pod.Spec.NodeName; {
-		case now[pod.UID] || node == "" || pod.DeletionTimestamp != nil || ofItsNode(pod) || ownedBy(pod, "Job"):
+		case now[pod.UID] || node == "" || pod.DeletionTimestamp != nil || isPerNodePod(pod) || ownedBy(pod, "Job"):
 		case a.up[node]: // in these runs, only preemption removes a pod from a healthy node
 			a.Preempted++
 			if bare { // a preempted bare pod would still be running if there were enough capacity
 				waiting = append(waiting, pod)
 			}
 		case bare:
-			a.stuck(pod, "no controller", unreplaced(dump.OperatorOf(pod)))
+			a.markStuck(pod, "no controller", whyNotReplaced(dump.OperatorOf(pod)))
 		}
 	}
 	if len(waiting)+len(held) > 0 {
-		a.findRoom(waiting, earlier, held)
+		a.packPendingPods(waiting, earlier, held)
 	}
 }
 
 // findRejected counts the ReplicaSet pods that the API server refuses to create, for example because of a quota.
-func (a *aftermath) findRefused() {
-	for _, set := range objects[*appsv1.ReplicaSet](a.tally, api.ReplicaSets) {
-		missing, why := notCreated(set)
-		missing -= a.refused[set.UID]
+func (a *capacityResult) findRejected() {
+	for _, set := range dumpBuilder[*appsv1.ReplicaSet](a.podTracker, api.ReplicaSets) {
+		missing, why := rejectedReplicas(set)
+		missing -= a.rejectedBefore[set.UID]
 		if missing <= 0 {
 			continue
 		}
@@ -328,16 +328,16 @@ func (a *aftermath) findRefused() {
 		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
 			rule, why = "quota", "exceeded quota"+quota
 		}
-		a.count(&set.Spec.Template.Spec, Obstacle{Rule: rule, Pods: missing, Why: why,
-			Workload: cmp.Or(a.above[set.UID], nameOf("ReplicaSet", set.Namespace, set.Name))})
+		a.addStuck(&set.Spec.Template.Spec, Obstacle{Rule: rule, Pods: missing, Why: why,
+			Workload: cmp.Or(a.replicaSetOwners[set.UID], workloadName("ReplicaSet", set.Namespace, set.Name))})
 	}
 }
 
 // findBlockingPDBs lists the PodDisruptionBudgets that have healthy pods and allow no eviction.
-func (a *aftermath) findBudgets() {
-	for _, b := range objects[*policyv1.PodDisruptionBudget](a.tally, api.PodDisruptionBudgets) {
+func (a *capacityResult) findBlockingPDBs() {
+	for _, b := range dumpBuilder[*policyv1.PodDisruptionBudget](a.podTracker, api.PodDisruptionBudgets) {
 		if b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0 {
-			a.Budgets = append(a.Budgets, Budget{api.KeyOf(b).String(), wants(b), a.tight[b.UID]})
+			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b), a.pdbsBlockedBefore[b.UID]})
 		}
 	}
 }

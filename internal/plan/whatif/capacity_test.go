@@ -15,12 +15,12 @@ import (
 )
 
 // dumpBuilder builds the YAML of a cluster dump. The first letter of a node's name is its zone.
-type objects struct{ strings.Builder }
+type dumpBuilder struct{ strings.Builder }
 
-func (o *objects) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
+func (o *dumpBuilder) add(format string, args ...any) { fmt.Fprintf(o, "---\n"+format+"\n", args...) }
 
 // nodes adds the named nodes to the dump, each with 4 CPUs.
-func (o *objects) nodes(names, resources, spec string) {
+func (o *dumpBuilder) nodes(names, resources, spec string) {
 	for _, name := range strings.Fields(names) {
 		o.add(`{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s, labels: {kubernetes.io/hostname: %[1]s,
   topology.kubernetes.io/zone: %.1[1]s}}, spec: {%[3]s},
@@ -30,13 +30,13 @@ func (o *objects) nodes(names, resources, spec string) {
 }
 
 // pods adds a workload with one pod on each listed node. An empty kind adds pods without a controller.
-func (o *objects) pods(kind, app, nodes, resources, spec string) {
+func (o *dumpBuilder) pods(kind, app, nodes, resources, spec string) {
 	owner := fmt.Sprintf("{apiVersion: apps/v1, kind: %s, name: %s, uid: %[2]s, controller: true}", kind, app)
 	if kind == "" {
 		owner = ""
 	}
 	if !strings.Contains(spec, "tolerations") {
-		spec = "tolerations: [" + evicted + "], " + spec
+		spec = "tolerations: [" + defaultToleration + "], " + spec
 	}
 	for i, node := range strings.Fields(nodes) {
 		o.add(`{apiVersion: v1, kind: Pod, metadata: {name: %[1]s-%[2]d, namespace: %[1]s, uid: %[1]s-%[2]d,
@@ -47,9 +47,9 @@ func (o *objects) pods(kind, app, nodes, resources, spec string) {
 	}
 }
 
-const evicted = "{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 300}"
+const defaultToleration = "{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 300}"
 
-func (o *objects) read(t *testing.T) *dump.Dump {
+func (o *dumpBuilder) read(t *testing.T) *dump.Dump {
 	t.Helper()
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(o.String())}}, dump.Options{})
 	require.NoError(t, err)
@@ -58,9 +58,9 @@ func (o *objects) read(t *testing.T) *dump.Dump {
 
 // loseZoneA measures the capacity after losing zone a. It observes for only a minute, but capacity is still measured
 // after the evictions have finished.
-func (o *objects) loseA(t *testing.T) *whatif.Capacity {
+func (o *dumpBuilder) loseZoneA(t *testing.T) *whatif.Capacity {
 	t.Helper()
-	c, err := whatif.Measure(o.read(t), whatif.Event{Set: "lose", To: "zone/a"}, time.Minute, nil)
+	c, err := whatif.MeasureCapacity(o.read(t), whatif.Disruption{Action: "lose", Target: "zone/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	return c.Capacity
 }
@@ -68,33 +68,33 @@ func (o *objects) loseA(t *testing.T) *whatif.Capacity {
 // TestFragmentedCapacityNeedsNewNodes uses nodes that have 3 CPUs left after their DaemonSet pod and so fit one 2-CPU
 // pod each. Both lost pods need a new node, even though total capacity would suffice and the dump contains only the
 // DaemonSet's pods, not the DaemonSet.
-func TestRoomInSmallPieces(t *testing.T) {
-	var o objects
+func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
+	var o dumpBuilder
 	o.nodes("a1 a2 b1 b2 c1 c2", "", "")
 	o.nodes("c3", "", "unschedulable: true")
 	o.pods("DaemonSet", "agent", "a1 a2 b1 b2 c1 c2", "cpu: 1", "")
 	o.pods("ReplicaSet", "web", "a1 a2 b1 b2 c1 c2", "cpu: 2", "")
-	k := o.loseA(t)
-	assert.Equal(t, whatif.Amount{Requested: 12, Left: 12}, k.CPU)
-	assert.Equal(t, whatif.Amount{Requested: 6, Left: 76}, k.Pods)
+	k := o.loseZoneA(t)
+	assert.Equal(t, whatif.ResourceUsage{Requested: 12, Left: 12}, k.CPU)
+	assert.Equal(t, whatif.ResourceUsage{Requested: 6, Left: 76}, k.Pods)
 	assert.Equal(t, []whatif.Obstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
 		k.Waiting)
 	assert.Equal(t, 2, k.MoreNodes)
-	assert.True(t, k.Least)
+	assert.True(t, k.IsMinimal)
 	assert.False(t, k.Fits)
-	for add, enough := range map[string]bool{whatif.Added("", k.Add): true, "b1": false} { // any order: each test case is independent
-		c, err := whatif.Play(o.read(t), whatif.Event{Set: "lose", To: "zone/a", Add: add}, 10*time.Minute, nil)
+	for add, enough := range map[string]bool{whatif.FormatAdditions("", k.Add): true, "b1": false} { // any order: each test case is independent
+		c, err := whatif.Simulate(o.read(t), whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
 	}
 }
 
 // TestSufficientCapacityNeedsNoExtraRuns covers a lost pod that fits on the surviving node.
-func TestEnoughRoomTakesNoFurtherRun(t *testing.T) {
-	var o objects
+func TestSufficientCapacityNeedsNoExtraRuns(t *testing.T) {
+	var o dumpBuilder
 	o.nodes("a1 b1", "", "")
 	o.pods("ReplicaSet", "web", "a1 b1", "cpu: 2", "")
-	k := o.loseA(t)
+	k := o.loseZoneA(t)
 	assert.True(t, k.Fits)
 	assert.Zero(t, k.MoreNodes+k.Runs)
 }
@@ -103,24 +103,24 @@ func TestEnoughRoomTakesNoFurtherRun(t *testing.T) {
 // high-priority pod also preempts a bare pod, which one more ordinary node prevents.
 func TestPoolsAndPreemption(t *testing.T) {
 	thorough.Skip(t)
-	var o objects
+	var o dumpBuilder
 	o.nodes("a1 b1", "", "")
 	o.nodes("a-gpu", "nvidia.com/gpu: 1", "taints: [{key: gpu, effect: NoSchedule}]")
-	o.pods("ReplicaSet", "train", "a-gpu", "nvidia.com/gpu: 1", "tolerations: [{key: gpu, operator: Exists}, "+evicted+"]")
+	o.pods("ReplicaSet", "train", "a-gpu", "nvidia.com/gpu: 1", "tolerations: [{key: gpu, operator: Exists}, "+defaultToleration+"]")
 	o.pods("ReplicaSet", "shop", "a1", "cpu: 3", "priorityClassName: high, priority: 1000")
 	o.pods("", "tool", "b1", "cpu: 3", "")
-	k := o.loseA(t)
-	assert.Equal(t, []whatif.Addition{{Nodes: 1, CopyOf: "a-gpu", Zone: "b"}, {Nodes: 1, CopyOf: "b1", Zone: "b"}}, k.Add)
-	assert.Equal(t, []whatif.Amount{{Name: "nvidia.com/gpu", Requested: 1}}, k.Extended)
+	k := o.loseZoneA(t)
+	assert.Equal(t, []whatif.NodeAddition{{Nodes: 1, CopyOf: "a-gpu", Zone: "b"}, {Nodes: 1, CopyOf: "b1", Zone: "b"}}, k.Add)
+	assert.Equal(t, []whatif.ResourceUsage{{Name: "nvidia.com/gpu", Requested: 1}}, k.Extended)
 	assert.Equal(t, 1, k.Preempted)
 	assert.Empty(t, k.Obstacles)
 }
 
 // TestObstaclesThatMoreNodesCannotFix uses a cluster with enough capacity, in which every workload except "honor" is
 // blocked by some other constraint.
-func TestWhatMoreNodesDoNotCure(t *testing.T) {
+func TestObstaclesThatMoreNodesCannotFix(t *testing.T) {
 	const all, zone = "a1 b1 c1", "topology.kubernetes.io/zone"
-	var o objects
+	var o dumpBuilder
 	o.nodes(all, "", "")
 	for _, app := range [][2]string{{"spread", ""}, {"honor", "nodeTaintsPolicy: Honor"},
 		{"domains", "nodeTaintsPolicy: Honor, minDomains: 3"}} {
@@ -143,7 +143,7 @@ func TestWhatMoreNodesDoNotCure(t *testing.T) {
   csi: {driver: disks, volumeHandle: disk}, claimRef: {name: data-db-0, namespace: db, uid: claim},
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: %s, operator: In, values: [a]}]}]}}},
   status: {phase: Bound}}`, zone)
-	k := o.loseA(t)
+	k := o.loseZoneA(t)
 	found := map[string]string{}
 	for _, obstacle := range k.Obstacles {
 		found[obstacle.Workload[strings.LastIndex(obstacle.Workload, "/")+1:]+", "+obstacle.Rule] = obstacle.Why
@@ -156,7 +156,7 @@ func TestWhatMoreNodesDoNotCure(t *testing.T) {
 	for key, why := range want { // any order: each obstacle is checked independently
 		assert.Contains(t, found[key], why, key)
 	}
-	assert.Equal(t, []whatif.Budget{{Name: "apart/two", Why: "2 of 2 healthy pods must stay"}}, k.Budgets)
+	assert.Equal(t, []whatif.BlockingPDB{{Name: "apart/two", Why: "2 of 2 healthy pods must stay"}}, k.Budgets)
 	assert.Equal(t, 7, k.Stuck)
 	assert.InDelta(t, 1, k.CPU.Stuck, 0)
 	assert.Zero(t, k.MoreNodes+k.Runs)
@@ -165,11 +165,11 @@ func TestWhatMoreNodesDoNotCure(t *testing.T) {
 // TestDecisiveLosses checks that a single-zone cluster is sized by the loss of its fullest nodes, since it cannot
 // survive the loss of its zone.
 func TestDecisiveLosses(t *testing.T) {
-	var o objects
+	var o dumpBuilder
 	o.nodes("a1 a2", "", "")
 	o.nodes("a3", "nvidia.com/gpu: 1", "")
 	o.pods("ReplicaSet", "web", "a1 a2 a2", "cpu: 1", "")
-	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.Decisive(o.read(t)))
+	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.DecisiveLosses(o.read(t)))
 	o.nodes("b1", "", "")
-	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.Decisive(o.read(t)))
+	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.DecisiveLosses(o.read(t)))
 }

@@ -25,34 +25,34 @@ import (
 
 // Case is one simulated disruption of the cluster and its outcome.
 type Case struct {
-	Lost          string     `json:"lost,omitempty"`    // what was lost, such as node/a, zone/b or control-plane/c
-	Drained       string     `json:"drained,omitempty"` // the drained node, such as node/a
-	Workloads     []Workload `json:"workloads"`         // workloads that dropped below their desired replica count, worst first
-	BlockedDrains []Blocked  `json:"blockedDrains"`
-	NotReady      []Absent   `json:"notReady,omitempty"` // pods that are Ready in the real cluster but were not Ready in the copy before the disruption
-	Capacity      *Capacity  `json:"capacity,omitempty"` // set only by MeasureCapacity
-	Run           string     `json:"run"`                // the command that reproduces the case
+	Lost          string             `json:"lost,omitempty"`    // what was lost, such as node/a, zone/b or control-plane/c
+	Drained       string             `json:"drained,omitempty"` // the drained node, such as node/a
+	Workloads     []DegradedWorkload `json:"workloads"`         // workloads that dropped below their desired replica count, worst first
+	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
+	NotReady      []MissingPod       `json:"notReady,omitempty"` // pods that are Ready in the real cluster but were not Ready in the copy before the disruption
+	Capacity      *Capacity          `json:"capacity,omitempty"` // set only by MeasureCapacity
+	Run           string             `json:"run"`                // the command that reproduces the case
 }
 
 // DegradedWorkload describes a workload that had fewer ready pods than desired.
-type Workload struct {
-	Name           string   `json:"name"` // kind/namespace/name, such as deployment/shop/orders
-	Wanted         int      `json:"wanted"`
-	Lowest         int      `json:"lowest"`
-	Below          float64  `json:"below"` // seconds with fewer ready pods than desired
-	Down           float64  `json:"down"`  // seconds with no ready pod
-	Recovers       bool     `json:"recovers"`
-	NotRescheduled []Absent `json:"notRescheduled"`
+type DegradedWorkload struct {
+	Name           string       `json:"name"` // kind/namespace/name, such as deployment/shop/orders
+	Wanted         int          `json:"wanted"`
+	Lowest         int          `json:"lowest"`
+	Below          float64      `json:"below"` // seconds with fewer ready pods than desired
+	Down           float64      `json:"down"`  // seconds with no ready pod
+	Recovers       bool         `json:"recovers"`
+	NotRescheduled []MissingPod `json:"notRescheduled"`
 }
 
 // MissingPod is a pod that is not serving, together with the reason.
-type Absent struct {
+type MissingPod struct {
 	Pod string `json:"pod"`
 	Why string `json:"why"`
 }
 
 // BlockedEviction is a pod that a drain could not evict because of a PodDisruptionBudget.
-type Blocked struct {
+type BlockedEviction struct {
 	Pod      string `json:"pod"`
 	Workload string `json:"workload"` // kind/namespace/name, such as deployment/shop/orders
 	Budget   string `json:"budget"`
@@ -72,82 +72,82 @@ func (c *Case) Name() string {
 
 // Disruption describes what to simulate. Action is the scenario.FromDump parameter to set, "lose" or "drain", and
 // Target is its value. AddNodes is the value of the "add" parameter: nodes added to the cluster beforehand.
-type Event struct{ Set, To, Add string }
+type Disruption struct{ Action, Target, AddNodes string }
 
 // nodeBudget limits the total number of simulated nodes across all runs. A heuristic: it takes about a minute on two
 // cores for clusters of up to 100 nodes, and a few minutes for larger ones.
-const effort = 20000
+const nodeBudget = 20000
 
 // Disruptions lists what can be lost or drained in a cluster: each node, each control plane machine, each zone, and
 // pairs of nodes that host an entire workload. For a large cluster it lists only the nodes whose loss matters most;
 // left is the number of nodes omitted.
-func Events(d *dump.Dump) (all []Event, left int) {
-	nodes := d.Workers(max(20, effort/2/d.Nodes()))
-	for _, thing := range Decisive(d) {
+func Disruptions(d *dump.Dump) (all []Disruption, left int) {
+	nodes := d.Workers(max(20, nodeBudget/2/d.Nodes()))
+	for _, thing := range DecisiveLosses(d) {
 		if strings.HasPrefix(thing, "node/") && !slices.Contains(nodes, thing) {
 			nodes = append(nodes, thing)
 		}
 	}
 	pairs := d.Pairs()
 	pairs = pairs[:min(len(pairs), len(nodes))]
-	for _, thing := range slices.Concat(nodes, d.Masters(), pairs, d.Zones()) {
-		all = append(all, Event{Set: "lose", To: thing})
+	for _, thing := range slices.Concat(nodes, d.ControlPlaneNodes(), pairs, d.Zones()) {
+		all = append(all, Disruption{Action: "lose", Target: thing})
 	}
 	for _, node := range nodes {
-		all = append(all, Event{Set: "drain", To: node})
+		all = append(all, Disruption{Action: "drain", Target: node})
 	}
-	return all, d.Nodes() - len(d.Masters()) - len(nodes)
+	return all, d.Nodes() - len(d.ControlPlaneNodes()) - len(nodes)
 }
 
 // Simulate applies a disruption to a copy of the cluster and observes it for the given duration. progress is passed on
 // as runner.Options.Progress. An error means that the simulation could not be run.
-func Play(d *dump.Dump, e Event, look time.Duration, progress func(time.Duration) bool) (*Case, error) {
-	t, err := e.begin(d, look, progress)
+func Simulate(d *dump.Dump, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*Case, error) {
+	t, err := e.prepare(d, observeFor, progress)
 	if err != nil {
 		return nil, err
 	}
 	defer t.run.Kernel.Close()
-	return t.lookOn(d, e, look)
+	return t.observeDisruption(d, e, observeFor)
 }
 
 // prepare runs a copy of the cluster until just before the disruption. The run can continue for up to length afterward.
-func (e Event) begin(d *dump.Dump, length time.Duration, progress func(time.Duration) bool) (*tally, error) {
-	s, err := scenario.FromDump(d, nil, scenario.Param{Name: e.Set, Value: e.To},
-		scenario.Param{Name: "add", Value: e.Add}, scenario.Param{Name: "for", Value: length.String()})
+func (e Disruption) prepare(d *dump.Dump, length time.Duration, progress func(time.Duration) bool) (*podTracker, error) {
+	s, err := scenario.FromDump(d, nil, scenario.Param{Name: e.Action, Value: e.Target},
+		scenario.Param{Name: "add", Value: e.AddNodes}, scenario.Param{Name: "for", Value: length.String()})
 	if err != nil {
 		return nil, err
 	}
 	s.Expect = nil // the scenario's expectations are redundant with this package's measurements
-	return begin(s, progress)
+	return runUntilDisruption(s, progress)
 }
 
 // observeDisruption runs the disruption and tracks missing pods until observeFor has elapsed.
-func (t *tally) lookOn(d *dump.Dump, e Event, look time.Duration) (*Case, error) {
-	r, c := t.run, &Case{BlockedDrains: []Blocked{}, NotReady: t.notReady(d)}
-	for !r.Ended() && r.Now() < scenario.LostAt+look {
+func (t *podTracker) observeDisruption(d *dump.Dump, e Disruption, observeFor time.Duration) (*Case, error) {
+	r, c := t.run, &Case{BlockedDrains: []BlockedEviction{}, NotReady: t.unexpectedlyNotReady(d)}
+	for !r.Ended() && r.Now() < scenario.DisruptionTime+observeFor {
 		if err := r.Step(); err != nil {
 			return nil, err
 		}
-		t.look(min(r.Now(), scenario.LostAt+look))
+		t.update(min(r.Now(), scenario.DisruptionTime+observeFor))
 	}
-	c.Workloads = t.workloads()
-	if e.Set == "drain" {
-		c.Drained, c.BlockedDrains = e.To, t.blocked(e.To)
+	c.Workloads = t.degradedWorkloads()
+	if e.Action == "drain" {
+		c.Drained, c.BlockedDrains = e.Target, t.blockedEvictions(e.Target)
 		for _, step := range r.Finish().Steps {
 			if step.Exit > 0 && len(c.BlockedDrains) == 0 {
 				return nil, fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
 			}
 		}
 	} else {
-		c.Lost = e.To
+		c.Lost = e.Target
 	}
 	return c, nil
 }
 
 // runUntilDisruption runs a scenario until just before its disruption and takes the initial pod counts. The caller must
 // close the run's kernel.
-func begin(s *scenario.Scenario, progress func(time.Duration) bool) (*tally, error) {
-	r, err := runner.NewRun(s, runner.Options{Quiet: true, Progress: progress})
+func runUntilDisruption(s *scenario.Scenario, progress func(time.Duration) bool) (*podTracker, error) {
+	r, err := runner.NewRun(s, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return nil, err
 	}
@@ -155,25 +155,25 @@ func begin(s *scenario.Scenario, progress func(time.Duration) bool) (*tally, err
 		r.Kernel.Close()
 		return nil, fmt.Errorf("the copy of the cluster does not come up: %w", err)
 	}
-	if err := r.Reach(scenario.LostAt - time.Nanosecond); err != nil {
+	if err := r.RunUntil(scenario.DisruptionTime - time.Nanosecond); err != nil {
 		r.Kernel.Close()
 		return nil, err
 	}
-	return newTally(r), nil
+	return newPodTracker(r), nil
 }
 
 // Sort orders cases from worst to best, by the fraction of each workload that was unavailable multiplied by the
 // duration.
 func Sort(cases []*Case) {
-	slices.SortStableFunc(cases, func(a, b *Case) int { return slices.Compare(b.weight(), a.weight()) })
+	slices.SortStableFunc(cases, func(a, b *Case) int { return slices.Compare(b.severity(), a.severity()) })
 }
 
 // severity returns two sort keys: the seconds of workload downtime, weighted by the fraction of replicas lost, and the
 // seconds of downtime of bare pods.
-func (c *Case) weight() []float64 {
+func (c *Case) severity() []float64 {
 	gone, bare := 0.0, 0.0
 	for i := range c.Workloads {
-		if w := &c.Workloads[i]; w.bare() == 1 {
+		if w := &c.Workloads[i]; w.barePodRank() == 1 {
 			bare += w.Down
 		} else {
 			gone += w.Below * float64(w.Wanted-w.Lowest) / float64(w.Wanted)
@@ -183,7 +183,7 @@ func (c *Case) weight() []float64 {
 }
 
 // barePodRank returns 1 for a pod that belongs to no workload and 0 otherwise, for use as a sort key.
-func (w *Workload) bare() int {
+func (w *DegradedWorkload) barePodRank() int {
 	if strings.HasPrefix(w.Name, "pod/") {
 		return 1
 	}

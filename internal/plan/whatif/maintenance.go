@@ -14,14 +14,14 @@ import (
 
 // Plan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
 type Plan struct {
-	Stages     []Stage    `json:"stages"`
-	First      []string   `json:"first"`      // commands to run before the first stage that a PodDisruptionBudget would block
-	Last       []string   `json:"last"`       // commands to run after all stages, which undo temporary changes made by First
-	Took       float64    `json:"took"`       // total duration of all stages, in seconds
-	EtcdLeader string     `json:"etcdLeader"` // the machine that was the etcd leader at the start
-	NeverSpare []string   `json:"neverSpare"` // workloads that have no spare pod even without maintenance
-	Workloads  []Workload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
-	Scenario   string     `json:"scenario"`   // the YAML of the scenario that simulates the plan
+	Stages     []Stage            `json:"stages"`
+	First      []string           `json:"first"`      // commands to run before the first stage that a PodDisruptionBudget would block
+	Last       []string           `json:"last"`       // commands to run after all stages, which undo temporary changes made by First
+	Took       float64            `json:"took"`       // total duration of all stages, in seconds
+	EtcdLeader string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
+	NeverSpare []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
+	Workloads  []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
+	Scenario   string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
 }
 
 // Stage is the part of a maintenance plan that handles one node.
@@ -44,13 +44,13 @@ type Exposure struct {
 
 // MaintenanceDrains lists the drains that make up a maintenance plan for the whole cluster. For a large cluster it
 // lists the same workers as Disruptions; left is the number of nodes omitted.
-func MaintenanceEvents(d *dump.Dump) (all []Event, left int) {
-	for _, master := range d.Masters() {
-		all = append(all, Event{Set: "drain", To: strings.Replace(master, "control-plane/", "node/", 1)})
+func MaintenanceDrains(d *dump.Dump) (all []Disruption, left int) {
+	for _, master := range d.ControlPlaneNodes() {
+		all = append(all, Disruption{Action: "drain", Target: strings.Replace(master, "control-plane/", "node/", 1)})
 	}
-	events, left := Events(d)
+	events, left := Disruptions(d)
 	for _, e := range events {
-		if e.Set == "drain" {
+		if e.Action == "drain" {
 			all = append(all, e)
 		}
 	}
@@ -59,48 +59,48 @@ func MaintenanceEvents(d *dump.Dump) (all []Event, left int) {
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
 // stays powered off.
-func Maintain(d *dump.Dump, cases []*Case, off time.Duration, progress func(time.Duration) bool) (*Plan, error) {
+func PlanMaintenance(d *dump.Dump, cases []*Case, off time.Duration, progress func(time.Duration) bool) (*Plan, error) {
 	s, err := scenario.FromDump(d, nil)
 	if err != nil {
 		return nil, err
 	}
-	before, err := begin(s, progress)
+	before, err := runUntilDisruption(s, progress)
 	if err != nil {
 		return nil, err
 	}
 	defer before.run.Kernel.Close()
-	p := &Plan{EtcdLeader: before.leader()}
-	p.Stages = order(d, cases, p.EtcdLeader)
-	p.First, p.Last = unblock(d, cases, p.Stages)
-	p.Scenario = p.script(d, before.serving(), off)
+	p := &Plan{EtcdLeader: before.etcdLeaderMachine()}
+	p.Stages = orderStages(d, cases, p.EtcdLeader)
+	p.First, p.Last = unblockCommands(d, cases, p.Stages)
+	p.Scenario = p.scenarioYAML(d, before.servingReplicas(), off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Dump: d})
 	if err != nil {
 		return nil, err
 	}
-	t, err := begin(s, progress)
+	t, err := runUntilDisruption(s, progress)
 	if err != nil {
 		return nil, err
 	}
-	r, w := t.run, newWatch(t)
+	r, w := t.run, newExposureTracker(t)
 	defer r.Kernel.Close()
 	for !r.Ended() {
 		if err := r.Step(); err != nil {
 			return nil, err
 		}
-		w.look(r.Now())
+		w.update(r.Now())
 	}
-	w.end()
-	p.NeverSpare, p.Workloads = w.never, w.workloads()
-	p.judge(r.Finish().Steps, w.exposed)
+	w.closeIntervals()
+	p.NeverSpare, p.Workloads = w.neverSpare, w.degradedWorkloads()
+	p.recordResults(r.Finish().Steps, w.exposures)
 	return p, nil
 }
 
 // orderStages puts the control plane nodes first, with the etcd leader last among them, and puts nodes whose drain is
 // blocked by a PodDisruptionBudget at the end. The remaining nodes are ordered so that consecutive ones share as few
 // workloads as possible.
-func order(d *dump.Dump, cases []*Case, leader string) []Stage {
+func orderStages(d *dump.Dump, cases []*Case, leader string) []Stage {
 	var first, free, held []*Case
-	masters := d.Masters()
+	masters := d.ControlPlaneNodes()
 	for _, node := range slices.Concat(masters, d.Workers(d.Nodes())) {
 		name := node[strings.Index(node, "/")+1:]
 		i := slices.IndexFunc(cases, func(c *Case) bool { return c.Drained == "node/"+name })
@@ -114,10 +114,10 @@ func order(d *dump.Dump, cases []*Case, leader string) []Stage {
 			free = append(free, cases[i])
 		}
 	}
-	slices.SortStableFunc(first, func(a, b *Case) int { return leads(a, leader) - leads(b, leader) })
+	slices.SortStableFunc(first, func(a, b *Case) int { return leaderRank(a, leader) - leaderRank(b, leader) })
 	last := &Case{}
 	for len(free) > 0 {
-		last = slices.MinFunc(free, func(a, b *Case) int { return shared(last, a) - shared(last, b) })
+		last = slices.MinFunc(free, func(a, b *Case) int { return countSharedWorkloads(last, a) - countSharedWorkloads(last, b) })
 		first = append(first, last)
 		free = slices.DeleteFunc(free, func(c *Case) bool { return c == last })
 	}
@@ -135,7 +135,7 @@ func order(d *dump.Dump, cases []*Case, leader string) []Stage {
 }
 
 // leaderRank returns 1 if the drained node runs the etcd leader and 0 otherwise, for use as a sort key.
-func leads(c *Case, leader string) int {
+func leaderRank(c *Case, leader string) int {
 	if c.Drained == "node/"+leader {
 		return 1
 	}
@@ -143,9 +143,9 @@ func leads(c *Case, leader string) int {
 }
 
 // countSharedWorkloads returns the number of workloads that lose pods in both cases.
-func shared(a, b *Case) (n int) {
+func countSharedWorkloads(a, b *Case) (n int) {
 	for _, w := range a.Workloads {
-		if slices.ContainsFunc(b.Workloads, func(other Workload) bool { return other.Name == w.Name }) {
+		if slices.ContainsFunc(b.Workloads, func(other DegradedWorkload) bool { return other.Name == w.Name }) {
 			n++
 		}
 	}
@@ -156,7 +156,7 @@ func shared(a, b *Case) (n int) {
 // workers exist, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
 // before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the
 // drains.
-func unblock(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string) {
+func unblockCommands(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string) {
 	first, last = []string{}, []string{}
 	var held, known []string
 	for _, s := range stages {
@@ -200,7 +200,7 @@ func unblock(d *dump.Dump, cases []*Case, stages []Stage) (first, last []string)
 }
 
 // planScenarioHeader is the format string for the beginning of a maintenance plan's scenario.
-const heading = `ksim: 1
+const planScenarioHeader = `ksim: 1
 name: maintenance
 title: Each node is drained, upgraded and put back
 cluster: {dump: %s}
@@ -228,13 +228,13 @@ steps:
 
 // scenarioYAML returns the scenario that simulates the plan. serving is the number of pods that must be ready before
 // each drain.
-func (p *Plan) script(d *dump.Dump, serving int, off time.Duration) string {
+func (p *Plan) scenarioYAML(d *dump.Dump, serving int, off time.Duration) string {
 	var files []string
 	for _, f := range d.Files {
 		files = append(files, filepath.Base(f.Name))
 	}
 	text := strings.Builder{}
-	fmt.Fprintf(&text, heading, asJSON(files), strings.Replace(off.String(), "m0s", "m", 1), serving, d.DrainFlags())
+	fmt.Fprintf(&text, planScenarioHeader, asJSON(files), strings.Replace(off.String(), "m0s", "m", 1), serving, d.DrainFlags())
 	step := func(name string, commands ...string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: |\n      %s\n", asJSON(name),
 			strings.Join(commands, "\n      "))

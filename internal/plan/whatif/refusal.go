@@ -16,26 +16,26 @@ import (
 
 // filterRules maps substrings of scheduler filter messages to Obstacle rule names. A node that fails a later rule was
 // closer to accepting the pod.
-var rules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
+var filterRules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
 	{"Pod's node affinity", "node affinity"}, {"free ports", "host port"}, {"Insufficient", "size"},
 	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},
 	{"pod affinity rules", "pod affinity"}, {"anti-affinity rules", "anti-affinity"}}
 
 // filterRuleIndex returns the index in filterRules of the rule that rejected a pod, or -1 if no rule matches.
-func rank(s *fwk.Status) int {
+func filterRuleIndex(s *fwk.Status) int {
 	message := strings.Join(s.Reasons, ", ")
-	return slices.IndexFunc(rules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
+	return slices.IndexFunc(filterRules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
 }
 
 // shortage returns the most common reason why the nodes that are eligible for a pod reject it.
-func (p *packer) lack(pod *corev1.Pod) Obstacle {
+func (p *packer) shortage(pod *corev1.Pod) Obstacle {
 	if pod.Spec.NodeName != "" {
 		return p.obstacle(pod, "preemption", "it is preempted, and nothing replaces it")
 	}
 	says, counts := p.filter(pod), map[string]int{}
 	for _, node := range p.cache.Nodes() {
 		s := says(node)
-		if s == nil || !p.up[node.Name()] || s.Code != fwk.Unschedulable && rules[max(rank(s), 0)][1] != "size" {
+		if s == nil || !p.up[node.Name()] || s.Code != fwk.Unschedulable && filterRules[max(filterRuleIndex(s), 0)][1] != "size" {
 			continue
 		}
 		for _, reason := range s.Reasons {
@@ -49,21 +49,21 @@ func (p *packer) lack(pod *corev1.Pod) Obstacle {
 	if resource, is := strings.CutPrefix(strings.Replace(why, "Too many", "Insufficient", 1), "Insufficient "); is {
 		return p.obstacle(pod, resource, why)
 	}
-	return p.obstacle(pod, rules[max(rank(&fwk.Status{Reasons: []string{why}}), 0)][1], "the nodes that have room "+
+	return p.obstacle(pod, filterRules[max(filterRuleIndex(&fwk.Status{Reasons: []string{why}}), 0)][1], "the nodes that have room "+
 		strings.TrimPrefix(why, "node(s) "))
 }
 
 // closestRejection returns the rejection from the candidate new node that came closest to accepting the pod, or nil if
 // some candidate accepts it.
-func (p *packer) closest(pod *corev1.Pod) *fwk.Status {
+func (p *packer) closestRejection(pod *corev1.Pod) *fwk.Status {
 	says := p.filter(pod)
 	closest := fwk.NewStatus(fwk.Unschedulable, "", "no zone is left in which nodes could be added")
-	for _, o := range p.offers {
-		s := says(o.empty)
+	for _, o := range p.templates {
+		s := says(o.nodeInfo)
 		if s == nil {
 			return nil
 		}
-		if rank(s) >= rank(closest) {
+		if filterRuleIndex(s) >= filterRuleIndex(closest) {
 			closest = s
 		}
 	}
@@ -72,22 +72,22 @@ func (p *packer) closest(pod *corev1.Pod) *fwk.Status {
 
 // newNodeObstacle returns the obstacle that keeps a pod off every candidate new node. Its Rule is empty if some
 // candidate accepts the pod.
-func (p *packer) refusal(pod *corev1.Pod) Obstacle {
-	s := p.closest(pod)
+func (p *packer) newNodeObstacle(pod *corev1.Pod) Obstacle {
+	s := p.closestRejection(pod)
 	if s == nil {
 		return Obstacle{}
 	}
-	if rank(s) < 0 {
+	if filterRuleIndex(s) < 0 {
 		return p.obstacle(pod, "scheduler", strings.Join(s.Reasons, ", "))
 	}
-	o := p.obstacle(pod, rules[rank(s)][1], "even on a new node: "+strings.Join(s.Reasons, ", "))
+	o := p.obstacle(pod, filterRules[filterRuleIndex(s)][1], "even on a new node: "+strings.Join(s.Reasons, ", "))
 	switch o.Rule {
 	case "node affinity":
-		o.Why = "no new node in a zone that is left matches " + selectorOf(pod)
+		o.Why = "no new node in a zone that is left matches " + describeNodeSelector(pod)
 	case "volume":
-		p.findVolume(pod, &o)
+		p.explainVolume(pod, &o)
 	case "spread":
-		o.Why = cmp.Or(p.whySpread(pod), o.Why)
+		o.Why = cmp.Or(p.explainSpread(pod), o.Why)
 	case "anti-affinity":
 		for _, t := range fwk.RequiredAntiAffinityOf(pod) {
 			if t.TopologyKey != corev1.LabelHostname {
@@ -99,18 +99,18 @@ func (p *packer) refusal(pod *corev1.Pod) Obstacle {
 }
 
 // describeNodeSelector formats a pod's node selector and required node affinity for display.
-func selectorOf(pod *corev1.Pod) string {
+func describeNodeSelector(pod *corev1.Pod) string {
 	var all []string
 	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
 		all = append(all, key+"="+pod.Spec.NodeSelector[key])
 	}
-	if terms := dump.RequiredTerms(&pod.Spec); terms != nil {
-		all = append(all, described(terms))
+	if terms := dump.RequiredNodeAffinity(&pod.Spec); terms != nil {
+		all = append(all, describeTerms(terms))
 	}
 	return strings.Join(all, ", ")
 }
 
-func described(terms []corev1.NodeSelectorTerm) string {
+func describeTerms(terms []corev1.NodeSelectorTerm) string {
 	var either []string
 	for _, term := range terms {
 		var all []string
@@ -124,7 +124,7 @@ func described(terms []corev1.NodeSelectorTerm) string {
 }
 
 // explainVolume fills in o with the pod's volume that no candidate new node can access.
-func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
+func (p *packer) explainVolume(pod *corev1.Pod, o *Obstacle) {
 	for i := range pod.Spec.Volumes {
 		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
 		claim := p.listers.PersistentVolumeClaim(pod.Namespace, name)
@@ -132,8 +132,8 @@ func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
 			continue
 		}
 		v := p.listers.PersistentVolume(claim.Spec.VolumeName)
-		if v != nil && !slices.ContainsFunc(p.offers, func(n *offer) bool { return fwk.ReachesVolume(n.empty.Node(), v) }) {
-			o.Claim, o.Why = name, "its PersistentVolume is tied to "+described(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
+		if v != nil && !slices.ContainsFunc(p.templates, func(n *nodeTemplate) bool { return fwk.CanAccessVolume(n.nodeInfo.Node(), v) }) {
+			o.Claim, o.Why = name, "its PersistentVolume is tied to "+describeTerms(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
 			return
 		}
 	}
@@ -141,12 +141,15 @@ func (p *packer) findVolume(pod *corev1.Pod, o *Obstacle) {
 
 // explainSpread finds the topology spread constraint that keeps a pod off new nodes, and tests which change to it would
 // let the pod be scheduled.
-func (p *packer) whySpread(pod *corev1.Pod) string {
+func (p *packer) explainSpread(pod *corev1.Pod) string {
 	honor := corev1.NodeInclusionPolicyHonor
 	for i, c := range pod.Spec.TopologySpreadConstraints {
 		changed := pod.DeepCopy()
 		own := &changed.Spec.TopologySpreadConstraints[i]
-		lets := func() bool { s := p.closest(changed); return s == nil || rank(s) > rank(p.closest(pod)) }
+		lets := func() bool {
+			s := p.closestRejection(changed)
+			return s == nil || filterRuleIndex(s) > filterRuleIndex(p.closestRejection(pod))
+		}
 		what := fmt.Sprintf("its topology spread constraint has maxSkew %d over %s", c.MaxSkew, c.TopologyKey)
 		own.NodeTaintsPolicy = &honor
 		if lets() {

@@ -19,38 +19,38 @@ import (
 
 // newNode is an additional node that pending pods need.
 type newNode struct {
-	Addition
+	NodeAddition
 	group string // nodes in the same group are interchangeable; a group is a pool, or a pool in one specific zone
 }
 
 // nodeTemplate is a kind of node that can be added: a copy of an existing node of a pool, in a given zone.
-type offer struct {
-	Addition
-	pool     int // index of the node pool, with pools sorted largest first
-	original *corev1.Node
-	empty    *fwk.NodeInfo // a new node that runs only DaemonSet pods
-	used     int           // number of nodes that the pool has in this zone
+type nodeTemplate struct {
+	NodeAddition
+	poolIndex int // index of the node pool, with pools sorted largest first
+	original  *corev1.Node
+	nodeInfo  *fwk.NodeInfo // a new node that runs only DaemonSet pods
+	nodeCount int           // number of nodes that the pool has in this zone
 }
 
 // packer runs the scheduler's filter plugins to find which new nodes would accommodate the pending pods, as the cluster
 // autoscaler does. Its result is only a proposal, which a simulation then confirms.
 type packer struct {
-	*scene
-	cache     *cache.Cache
-	framework *fwk.Framework
-	listers   *fwk.Listers
-	offers    []*offer
-	added     []newNode
-	fresh     map[string]bool // names of the nodes in added
+	*lossRun
+	cache      *cache.Cache
+	framework  *fwk.Framework
+	listers    *fwk.Listers
+	templates  []*nodeTemplate
+	added      []newNode
+	addedNames map[string]bool // names of the nodes in added
 }
 
 // packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier
 // lists pods that were already pending before the loss, and held lists StatefulSet pods that are stuck on lost nodes.
-func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
-	p := newPacker(a.scene)
+func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
+	p := newPacker(a.lossRun)
 	lacks := map[*corev1.Pod]Obstacle{}
 	for _, pod := range waiting {
-		lacks[pod] = p.lack(pod)
+		lacks[pod] = p.shortage(pod)
 	}
 	slices.SortStableFunc(waiting, p.hardestFirst)
 	var placed []*corev1.Pod
@@ -65,22 +65,22 @@ func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 		})
 	}
 	for _, pod := range waiting {
-		a.count(&pod.Spec, p.refusal(pod))
+		a.addStuck(&pod.Spec, p.newNodeObstacle(pod))
 	}
 	for _, pod := range placed {
 		if len(p.added) == 0 { // the pod passes the filters, but the scheduler has not bound it
-			a.stuck(pod, "scheduler", cmp.Or(a.why(pod), "it has not been placed yet"))
+			a.markStuck(pod, "scheduler", cmp.Or(a.whyNotServing(pod), "it has not been placed yet"))
 			continue
 		}
 		a.NoRoom++
-		note(&a.Waiting, lacks[pod])
+		addObstacle(&a.Waiting, lacks[pod])
 	}
 	for _, pod := range held { // find what would block each replacement once the stuck pod is deleted
 		p.cache.RemovePod(pod.UID)
 	}
 	for _, pod := range held {
-		if o := p.refusal(pod); o.Rule != "" {
-			note(&a.Obstacles, o)
+		if o := p.newNodeObstacle(pod); o.Rule != "" {
+			addObstacle(&a.Obstacles, o)
 		}
 	}
 	if len(p.added) > 0 {
@@ -88,11 +88,11 @@ func (a *aftermath) findRoom(waiting, earlier, held []*corev1.Pod) {
 			p.place(pod)
 		}
 	}
-	a.lacking = p.added
+	a.neededNodes = p.added
 }
 
-func newPacker(s *scene) *packer {
-	p := &packer{scene: s, cache: cache.New(s.features), fresh: map[string]bool{}}
+func newPacker(s *lossRun) *packer {
+	p := &packer{lossRun: s, cache: cache.New(s.features), addedNames: map[string]bool{}}
 	namespaces := lister[*corev1.Namespace](s, api.Namespaces)
 	volumes := lister[*corev1.PersistentVolume](s, api.PersistentVolumes)
 	classes := lister[*storagev1.StorageClass](s, api.StorageClasses)
@@ -100,13 +100,13 @@ func newPacker(s *scene) *packer {
 		Namespace:        func(name string) *corev1.Namespace { return namespaces("", name) },
 		PersistentVolume: func(name string) *corev1.PersistentVolume { return volumes("", name) },
 		StorageClass:     func(name string) *storagev1.StorageClass { return classes("", name) },
-		Namespaces:       func() []*corev1.Namespace { return objects[*corev1.Namespace](s.tally, api.Namespaces) },
+		Namespaces:       func() []*corev1.Namespace { return dumpBuilder[*corev1.Namespace](s.podTracker, api.Namespaces) },
 		PersistentVolumes: func() []*corev1.PersistentVolume {
-			return objects[*corev1.PersistentVolume](s.tally, api.PersistentVolumes)
+			return dumpBuilder[*corev1.PersistentVolume](s.podTracker, api.PersistentVolumes)
 		}}
 	p.framework = fwk.New(p.cache, p.listers)
 	p.framework.Use(plugins.Default(p.framework, s.features)...)
-	for _, node := range objects[*corev1.Node](s.tally, api.Nodes) {
+	for _, node := range dumpBuilder[*corev1.Node](s.podTracker, api.Nodes) {
 		p.cache.AddNode(node)
 	}
 	for _, pod := range s.livePods() {
@@ -114,61 +114,61 @@ func newPacker(s *scene) *packer {
 			p.cache.AddPod(pod)
 		}
 	}
-	p.makeOffers()
+	p.buildTemplates()
 	return p
 }
 
 // lister returns a function that looks up objects of the given resource by namespace and name.
-func lister[T api.Object](s *scene, resource *api.Resource) func(namespace, name string) T {
+func lister[T api.Object](s *lossRun, resource *api.Resource) func(namespace, name string) T {
 	all := map[api.Key]T{}
-	for _, obj := range objects[T](s.tally, resource) {
+	for _, obj := range dumpBuilder[T](s.podTracker, resource) {
 		all[api.KeyOf(obj)] = obj
 	}
 	return func(namespace, name string) T { return all[api.Key{Namespace: namespace, Name: name}] }
 }
 
 // buildTemplates creates a node template for each pool in each surviving zone.
-func (p *packer) makeOffers() {
+func (p *packer) buildTemplates() {
 	var zones []string
 	for _, node := range p.nodes {
-		if zone := dump.ZoneOf(node); !slices.Contains(strings.Split(p.event.To, ","), "zone/"+zone) {
+		if zone := dump.ZoneOf(node); !slices.Contains(strings.Split(p.event.Target, ","), "zone/"+zone) {
 			zones = append(zones, zone)
 		}
 	}
 	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
 	for i, pool := range p.dump.Pools() {
 		for _, zone := range zones {
-			o := &offer{pool: i, original: pool.Nodes[0]}
+			o := &nodeTemplate{poolIndex: i, original: pool.Nodes[0]}
 			for _, node := range slices.Backward(pool.Nodes) {
 				if dump.ZoneOf(node) == zone {
-					o.original, o.used = node, o.used+1
+					o.original, o.nodeCount = node, o.nodeCount+1
 				}
 			}
-			if zone == "" && o.used == 0 {
+			if zone == "" && o.nodeCount == 0 {
 				continue
 			}
-			o.Addition = Addition{CopyOf: o.original.Name, Pool: pool.Name, Zone: zone}
-			for _, n := range p.extra {
-				if n.Addition == o.Addition {
-					o.used++
+			o.NodeAddition = NodeAddition{CopyOf: o.original.Name, Pool: pool.Name, Zone: zone}
+			for _, n := range p.addedNodes {
+				if n.NodeAddition == o.NodeAddition {
+					o.nodeCount++
 				}
 			}
-			o.empty = fwk.NewNodeInfo()
-			o.empty.SetNode(p.copy(o, "(new)"))
+			o.nodeInfo = fwk.NewNodeInfo()
+			o.nodeInfo.SetNode(p.nodeFromTemplate(o, "(new)"))
 			for _, pod := range p.cache.Node(o.original.Name).Pods {
 				if ownedBy(pod.Pod, "DaemonSet") {
-					o.empty.AddPod(pod)
+					o.nodeInfo.AddPod(pod)
 				}
 			}
-			p.offers = append(p.offers, o)
+			p.templates = append(p.templates, o)
 		}
 	}
 }
 
 // nodeFromTemplate returns a new Node for a template. Its allocatable resources come from the original's simulated
 // kubelet, because the dump may not include them.
-func (p *packer) copy(o *offer, name string) *corev1.Node {
-	node := p.dump.Copy(o.original, name, o.Zone)
+func (p *packer) nodeFromTemplate(o *nodeTemplate, name string) *corev1.Node {
+	node := p.dump.CopyNode(o.original, name, o.Zone)
 	node.Status.Allocatable = p.cache.Node(o.original.Name).Node().Status.Allocatable
 	return node
 }
@@ -205,26 +205,26 @@ func (p *packer) filter(pod *corev1.Pod) func(*fwk.NodeInfo) *fwk.Status {
 func (p *packer) place(pod *corev1.Pod) bool {
 	says, victim := p.filter(pod), pod.Spec.NodeName != ""
 	for _, node := range p.cache.Nodes() {
-		if name := node.Name(); (p.fresh[name] || p.up[name] && !victim) && says(node) == nil {
+		if name := node.Name(); (p.addedNames[name] || p.up[name] && !victim) && says(node) == nil {
 			p.bind(pod, name)
 			return true
 		}
 	}
-	fitting := slices.DeleteFunc(slices.Clone(p.offers), func(o *offer) bool { return says(o.empty) != nil })
+	fitting := slices.DeleteFunc(slices.Clone(p.templates), func(o *nodeTemplate) bool { return says(o.nodeInfo) != nil })
 	if len(fitting) == 0 {
 		return false
 	}
 	requests := p.cache.PodInfo(pod).Requests
-	best := slices.MinFunc(fitting, func(a, b *offer) int { return slices.Compare(a.cost(&requests), b.cost(&requests)) })
-	group := fmt.Sprint(best.pool)
-	if slices.ContainsFunc(p.offers, func(o *offer) bool { return o.pool == best.pool && !slices.Contains(fitting, o) }) {
+	best := slices.MinFunc(fitting, func(a, b *nodeTemplate) int { return slices.Compare(a.cost(&requests), b.cost(&requests)) })
+	group := fmt.Sprint(best.poolIndex)
+	if slices.ContainsFunc(p.templates, func(o *nodeTemplate) bool { return o.poolIndex == best.poolIndex && !slices.Contains(fitting, o) }) {
 		group += "@" + best.Zone
 	}
 	name := fmt.Sprintf("(new %d)", len(p.added))
-	p.added, p.fresh[name] = append(p.added, newNode{best.Addition, group}), true
-	best.used++
-	p.cache.AddNode(p.copy(best, name))
-	for _, daemon := range best.empty.Pods {
+	p.added, p.addedNames[name] = append(p.added, newNode{best.NodeAddition, group}), true
+	best.nodeCount++
+	p.cache.AddNode(p.nodeFromTemplate(best, name))
+	for _, daemon := range best.nodeInfo.Pods {
 		p.bind(daemon.Pod, name)
 	}
 	p.bind(pod, name)
@@ -234,17 +234,17 @@ func (p *packer) place(pod *corev1.Pod) bool {
 // cost returns a sort key for choosing a node template for a pod. In order of priority, it prefers templates with no
 // unused extended resources, fewer taints, a zone where the pool already has nodes, a larger pool, and a more even
 // spread over zones.
-func (o *offer) cost(requests *fwk.Resource) []int {
+func (o *nodeTemplate) cost(requests *fwk.Resource) []int {
 	unused, moved := 0, 0
-	for _, s := range o.empty.Allocatable.Scalar {
-		if s.Quantity > 0 && requests.Of(s.Name) == 0 {
+	for _, s := range o.nodeInfo.Allocatable.Scalar {
+		if s.Quantity > 0 && requests.Get(s.Name) == 0 {
 			unused++
 		}
 	}
 	if dump.ZoneOf(o.original) != o.Zone {
 		moved = 1
 	}
-	return []int{unused, len(o.empty.Node().Spec.Taints), moved, o.pool, o.used}
+	return []int{unused, len(o.nodeInfo.Node().Spec.Taints), moved, o.poolIndex, o.nodeCount}
 }
 
 func (p *packer) bind(pod *corev1.Pod, node string) {

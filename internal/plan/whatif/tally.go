@@ -17,21 +17,21 @@ import (
 )
 
 // podTracker counts the ready pods of every workload during a run.
-type tally struct {
-	run      *runner.Run
-	world    truth.World
-	groups   map[string]*group
-	order    []*group             // the workloads, sorted by name
-	counted  map[types.UID]*group // the workload of each pod that currently counts as serving
-	above    map[types.UID]string // maps each ReplicaSet's UID to the name of its owning workload
-	position uint64               // position in the pod change history up to which changes were processed
-	power    uint64
-	up       map[string]bool // whether each machine is powered on
-	at       time.Duration   // scenario time of the last update
+type podTracker struct {
+	run              *runner.ScenarioRun
+	world            truth.World
+	byWorkload       map[string]*workloadStats
+	sorted           []*workloadStats             // the workloads, sorted by name
+	counted          map[types.UID]*workloadStats // the workload of each pod that currently counts as serving
+	replicaSetOwners map[types.UID]string         // maps each ReplicaSet's UID to the name of its owning workload
+	podCursor        uint64                       // position in the pod change history up to which changes were processed
+	powerChanges     uint64
+	up               map[string]bool // whether each machine is powered on
+	lastUpdate       time.Duration   // scenario time of the last update
 }
 
 // workloadStats holds the ready pod counts and downtime of one workload.
-type group struct {
+type workloadStats struct {
 	name          string
 	operator      string // the result of dump.OperatorOf for the workload's pods
 	wanted, ready int
@@ -40,22 +40,22 @@ type group struct {
 }
 
 // newPodTracker starts tracking a run. Each workload's current number of ready pods becomes its desired count.
-func newTally(r *runner.Run) *tally {
-	t := &tally{run: r, world: r.Cluster.World(), groups: map[string]*group{}, up: map[string]bool{},
-		at: r.Now()}
+func newPodTracker(r *runner.ScenarioRun) *podTracker {
+	t := &podTracker{run: r, world: r.Cluster.World(), byWorkload: map[string]*workloadStats{}, up: map[string]bool{},
+		lastUpdate: r.Now()}
 	t.recount()
-	for _, g := range t.groups { // any order: the workloads are sorted below
+	for _, g := range t.byWorkload { // any order: the workloads are sorted below
 		g.wanted, g.lowest = g.ready, g.ready
-		t.order = append(t.order, g)
+		t.sorted = append(t.sorted, g)
 	}
-	slices.SortFunc(t.order, func(a, b *group) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(t.sorted, func(a, b *workloadStats) int { return strings.Compare(a.name, b.name) })
 	return t
 }
 
 // recount rebuilds the ready counts from the full list of pods.
-func (t *tally) recount() {
-	t.counted, t.above = map[types.UID]*group{}, map[types.UID]string{}
-	for _, g := range t.groups { // any order: every count is reset to zero
+func (t *podTracker) recount() {
+	t.counted, t.replicaSetOwners = map[types.UID]*workloadStats{}, map[types.UID]string{}
+	for _, g := range t.byWorkload { // any order: every count is reset to zero
 		g.ready = 0
 	}
 	t.findOwners()
@@ -65,70 +65,70 @@ func (t *tally) recount() {
 	for _, obj := range t.world.Objects(api.Pods) {
 		t.add(obj.(*corev1.Pod))
 	}
-	_, t.position, _ = t.world.Since(api.Pods, 0)
-	t.power = t.world.Changes().Of[truth.Power]
+	_, t.podCursor, _ = t.world.Since(api.Pods, 0)
+	t.powerChanges = t.world.Changes().ByInput[truth.Power]
 }
 
 // findOwners records the owning workload of each ReplicaSet, or "" if it has no owner.
-func (t *tally) findOwners() {
+func (t *podTracker) findOwners() {
 	for _, set := range t.world.Objects(api.ReplicaSets) {
-		t.above[set.GetUID()] = ""
+		t.replicaSetOwners[set.GetUID()] = ""
 		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
-			t.above[set.GetUID()] = nameOf(owner.Kind, set.GetNamespace(), owner.Name)
+			t.replicaSetOwners[set.GetUID()] = workloadName(owner.Kind, set.GetNamespace(), owner.Name)
 		}
 	}
 }
 
-func nameOf(kind, namespace, name string) string {
+func workloadName(kind, namespace, name string) string {
 	return strings.ToLower(kind) + "/" + namespace + "/" + name
 }
 
 // workloadOf returns the name of the workload that a pod belongs to, or "" for DaemonSet, mirror and Job pods.
-func (t *tally) workloadOf(pod *corev1.Pod) string {
+func (t *podTracker) workloadOf(pod *corev1.Pod) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	switch {
 	case owner == nil:
-		return nameOf("pod", pod.Namespace, pod.Name)
+		return workloadName("pod", pod.Namespace, pod.Name)
 	case owner.Kind == "DaemonSet" || owner.Kind == "Node" || owner.Kind == "Job":
 		return ""
 	}
-	if _, known := t.above[owner.UID]; !known && owner.Kind == "ReplicaSet" { // a rollout created a new ReplicaSet
+	if _, known := t.replicaSetOwners[owner.UID]; !known && owner.Kind == "ReplicaSet" { // a rollout created a new ReplicaSet
 		t.findOwners()
 	}
-	if above := t.above[owner.UID]; above != "" {
+	if above := t.replicaSetOwners[owner.UID]; above != "" {
 		return above
 	}
-	return nameOf(owner.Kind, pod.Namespace, owner.Name)
+	return workloadName(owner.Kind, pod.Namespace, owner.Name)
 }
 
 // add counts a pod toward its workload if the pod is serving and its machine is powered on.
-func (t *tally) add(pod *corev1.Pod) {
-	if !t.up[pod.Spec.NodeName] || !serves(pod) {
+func (t *podTracker) add(pod *corev1.Pod) {
+	if !t.up[pod.Spec.NodeName] || !isServing(pod) {
 		return
 	}
 	name := t.workloadOf(pod)
 	if name == "" {
 		return
 	}
-	g := t.groups[name]
+	g := t.byWorkload[name]
 	if g == nil {
-		g = &group{name: name, operator: dump.OperatorOf(pod)}
-		t.groups[name] = g
+		g = &workloadStats{name: name, operator: dump.OperatorOf(pod)}
+		t.byWorkload[name] = g
 	}
 	g.ready++
 	t.counted[pod.UID] = g
 }
 
 // isServing reports whether Services route requests to a pod: it is Ready and not terminating.
-func serves(pod *corev1.Pod) bool {
+func isServing(pod *corev1.Pod) bool {
 	return pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 	})
 }
 
 // servingReplicas returns the number of serving pods that belong to Deployments, ReplicaSets and StatefulSets.
-func (t *tally) serving() (n int) {
-	for _, g := range t.order {
+func (t *podTracker) servingReplicas() (n int) {
+	for _, g := range t.sorted {
 		if kind, _, _ := strings.Cut(g.name, "/"); kind == "deployment" || kind == "replicaset" || kind == "statefulset" {
 			n += g.ready
 		}
@@ -137,7 +137,7 @@ func (t *tally) serving() (n int) {
 }
 
 // etcdLeaderMachine returns the machine that runs the etcd leader, or "" if there is no leader.
-func (t *tally) leader() string {
+func (t *podTracker) etcdLeaderMachine() string {
 	etcd := t.world.Etcd()
 	for _, m := range etcd.Members {
 		if m.Name == etcd.Leader {
@@ -148,66 +148,66 @@ func (t *tally) leader() string {
 }
 
 // update accumulates each workload's downtime up to now and refreshes the ready counts.
-func (t *tally) look(now time.Duration) {
-	if now > t.at {
-		for _, g := range t.order {
+func (t *podTracker) update(now time.Duration) {
+	if now > t.lastUpdate {
+		for _, g := range t.sorted {
 			if g.ready < g.wanted {
-				g.below += now - t.at
+				g.below += now - t.lastUpdate
 			}
 			if g.ready == 0 {
-				g.down += now - t.at
+				g.down += now - t.lastUpdate
 			}
 		}
-		t.at = now
+		t.lastUpdate = now
 	}
-	if t.world.Changes().Of[truth.Power] != t.power {
+	if t.world.Changes().ByInput[truth.Power] != t.powerChanges {
 		t.recount()
 	} else {
-		t.follow()
+		t.applyPodChanges()
 	}
-	for _, g := range t.order {
+	for _, g := range t.sorted {
 		g.lowest = min(g.lowest, g.ready)
 	}
 }
 
 // applyPodChanges updates the ready counts from the pod changes since the last call.
-func (t *tally) follow() {
-	changes, now, known := t.world.Since(api.Pods, t.position)
-	t.position = now
+func (t *podTracker) applyPodChanges() {
+	changes, now, known := t.world.Since(api.Pods, t.podCursor)
+	t.podCursor = now
 	if !known {
 		t.recount()
 		return
 	}
 	for _, c := range changes {
-		if c.Was != nil {
-			if g := t.counted[c.Was.GetUID()]; g != nil {
+		if c.Old != nil {
+			if g := t.counted[c.Old.GetUID()]; g != nil {
 				g.ready--
-				delete(t.counted, c.Was.GetUID())
+				delete(t.counted, c.Old.GetUID())
 			}
 		}
-		if pod, ok := c.Is.(*corev1.Pod); ok {
+		if pod, ok := c.New.(*corev1.Pod); ok {
 			t.add(pod)
 		}
 	}
 }
 
 // degradedWorkloads returns the workloads that dropped below their desired pod count, worst first.
-func (t *tally) workloads() []Workload {
-	list := []Workload{}
-	absent := t.absent()
-	for _, g := range t.order {
+func (t *podTracker) degradedWorkloads() []DegradedWorkload {
+	list := []DegradedWorkload{}
+	absent := t.missingPods()
+	for _, g := range t.sorted {
 		if g.lowest >= g.wanted {
 			continue
 		}
-		w := Workload{Name: g.name, Wanted: g.wanted, Lowest: g.lowest, Below: seconds(g.below), Down: seconds(g.down),
-			Recovers: g.ready >= g.wanted, NotRescheduled: []Absent{}}
+		w := DegradedWorkload{Name: g.name, Wanted: g.wanted, Lowest: g.lowest, Below: seconds(g.below), Down: seconds(g.down),
+			Recovers: g.ready >= g.wanted, NotRescheduled: []MissingPod{}}
 		if !w.Recovers {
 			w.NotRescheduled = append(w.NotRescheduled, absent[g.name]...)
 		}
 		list = append(list, w)
 	}
-	slices.SortStableFunc(list, func(a, b Workload) int {
-		return cmp.Or(cmp.Compare(a.bare(), b.bare()), cmp.Compare(b.Down, a.Down), cmp.Compare(b.Below, a.Below),
+	slices.SortStableFunc(list, func(a, b DegradedWorkload) int {
+		return cmp.Or(cmp.Compare(a.barePodRank(), b.barePodRank()), cmp.Compare(b.Down, a.Down), cmp.Compare(b.Below, a.Below),
 			cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
 	})
 	return list

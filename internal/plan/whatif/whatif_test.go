@@ -37,10 +37,10 @@ func realCluster(t *testing.T) *dump.Dump {
 }
 
 // expectedOutcome is a workload's expected result, derived by hand from the dump.
-type after struct {
-	wanted int
-	back   bool
-	why    string // the expected reason, if the workload does not recover
+type expectedOutcome struct {
+	wanted   int
+	recovers bool
+	why      string // the expected reason, if the workload does not recover
 }
 
 // TestLossOfThreeNodes compares the results with those derived by hand from the dump. Each workload with a pod on the
@@ -50,7 +50,7 @@ type after struct {
 func TestLossOfThreeNodes(t *testing.T) {
 	const confirmed = "a lost node cannot"
 	d := realCluster(t)
-	for node, want := range map[string]map[string]after{
+	for node, want := range map[string]map[string]expectedOutcome{
 		// The pods on worker-5 request 0.25 to 0.7 CPUs and 0.5 to 3 GiB and can run anywhere. All but two of the other
 		// workers have room.
 		"node/worker-5": {
@@ -80,7 +80,7 @@ func TestLossOfThreeNodes(t *testing.T) {
 			"deployment/shop/search":          {4, true, ""},
 		},
 	} {
-		c, err := whatif.Play(d, whatif.Event{Set: "lose", To: node}, 10*time.Minute, nil)
+		c, err := whatif.Simulate(d, whatif.Disruption{Action: "lose", Target: node}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Len(t, c.Workloads, len(want), node)
 		for _, w := range c.Workloads {
@@ -90,8 +90,8 @@ func TestLossOfThreeNodes(t *testing.T) {
 			}
 			assert.Equal(t, expected.wanted, w.Wanted, w.Name)
 			assert.Equal(t, expected.wanted-1, w.Lowest, w.Name)
-			assert.Equal(t, expected.back, w.Recovers, w.Name)
-			if expected.back {
+			assert.Equal(t, expected.recovers, w.Recovers, w.Name)
+			if expected.recovers {
 				assert.Empty(t, w.NotRescheduled, w.Name)
 				assert.InDelta(t, 350, w.Below, 10, w.Name)
 			} else if assert.Len(t, w.NotRescheduled, 1, w.Name) {
@@ -108,7 +108,7 @@ func TestLossOfThreeNodes(t *testing.T) {
 // TestReadyPodsAreReadyInTheCopy guards against pods that fail to start in the simulated copy and would be missing from
 // the results. It covers hostPath files and sockets, volumes that must be attached before any node is lost, and Windows
 // nodes.
-func TestWhatRanRunsInTheCopy(t *testing.T) {
+func TestReadyPodsAreReadyInTheCopy(t *testing.T) {
 	const pod = `
 ---
 apiVersion: v1
@@ -129,7 +129,7 @@ status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSy
 		fmt.Sprintf(pod, "patient", "tolerations: [{operator: Exists}]", "linux")
 	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{})
 	require.NoError(t, err)
-	c, err := whatif.Play(d, whatif.Event{Set: "lose", To: "node/patient"}, 10*time.Minute, nil)
+	c, err := whatif.Simulate(d, whatif.Disruption{Action: "lose", Target: "node/patient"}, 10*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Empty(t, c.NotReady)
 	require.Len(t, c.Workloads, 1)
@@ -138,7 +138,7 @@ status: {allocatable: {cpu: "1", memory: 1Gi, pods: "9"}, nodeInfo: {operatingSy
 
 // TestDrainOnOldRelease covers releases before v1.20, where kubectl drain used a different flag for pods with an
 // emptyDir volume.
-func TestDrainOfAnOldRelease(t *testing.T) {
+func TestDrainOnOldRelease(t *testing.T) {
 	const text = `{apiVersion: v1, kind: Node, metadata: {name: %[1]s, uid: %[1]s}, status: {allocatable: {cpu: "1",
   memory: 1Gi, pods: "9"}, nodeInfo: {kubeletVersion: v1.18.0}, conditions: [{type: Ready, status: "True"}]}}
 `
@@ -149,7 +149,7 @@ func TestDrainOfAnOldRelease(t *testing.T) {
   containers: [{name: a, image: a}], volumes: [{name: a, emptyDir: {}}]},
   status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}`)}}, dump.Options{})
 	require.NoError(t, err)
-	c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/a"}, time.Minute, nil)
+	c, err := whatif.Simulate(d, whatif.Disruption{Action: "drain", Target: "node/a"}, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Empty(t, c.BlockedDrains)
 	require.Len(t, c.Workloads, 1, "the pod has moved")
@@ -157,7 +157,7 @@ func TestDrainOfAnOldRelease(t *testing.T) {
 }
 
 // TestPairsHostAnEntireWorkload expects one node pair for each multi-pod workload that runs on exactly two workers.
-func TestPairsAreThoseThatHoldAWorkload(t *testing.T) {
+func TestPairsHostAnEntireWorkload(t *testing.T) {
 	d := realCluster(t)
 	assert.Equal(t, []string{
 		"node/worker-14,node/worker-23", // hosts the ml-scoring workload
@@ -167,17 +167,17 @@ func TestPairsAreThoseThatHoldAWorkload(t *testing.T) {
 		"node/worker-20,node/worker-4",  // hosts the notifications workload
 	}, d.Pairs())
 	assert.Len(t, d.Workers(5), 5)
-	all, left := whatif.Events(d)
+	all, left := whatif.Disruptions(d)
 	assert.Len(t, all, 24+3+5+3+24)
 	assert.Zero(t, left)
 }
 
 // TestDrainRespectsPDB drains a node that runs the only config-server pod, which its PDB requires. All other pods are
 // evicted immediately.
-func TestDrainWaitsForABudget(t *testing.T) {
-	c, err := whatif.Play(realCluster(t), whatif.Event{Set: "drain", To: "node/worker-5"}, time.Minute, nil)
+func TestDrainRespectsPDB(t *testing.T) {
+	c, err := whatif.Simulate(realCluster(t), whatif.Disruption{Action: "drain", Target: "node/worker-5"}, time.Minute, nil)
 	require.NoError(t, err)
-	assert.Equal(t, []whatif.Blocked{{Pod: "platform/config-server-86c855d7bb-998xv",
+	assert.Equal(t, []whatif.BlockedEviction{{Pod: "platform/config-server-86c855d7bb-998xv",
 		Workload: "deployment/platform/config-server", Budget: "platform/config-server",
 		Why: "1 of 1 healthy pods must stay"}}, c.BlockedDrains)
 	assert.Len(t, c.Workloads, 5)
@@ -194,11 +194,11 @@ func TestMaintenance(t *testing.T) {
 	d := realCluster(t)
 	var cases []*whatif.Case
 	for _, node := range []string{"worker-16", "worker-5", "worker-14", "cp-1"} {
-		c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/" + node}, 10*time.Second, nil)
+		c, err := whatif.Simulate(d, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
 		require.NoError(t, err)
 		cases = append(cases, c)
 	}
-	p, err := whatif.Maintain(d, cases, 2*time.Minute, nil)
+	p, err := whatif.PlanMaintenance(d, cases, 2*time.Minute, nil)
 	require.NoError(t, err)
 	var order []string
 	for _, s := range p.Stages {
@@ -226,7 +226,7 @@ func TestMaintenance(t *testing.T) {
 
 	// Without the preparatory commands for redis, its PDB blocks the drain, and the plan reports that.
 	cases[0].BlockedDrains = nil
-	p, err = whatif.Maintain(d, cases[:1], 2*time.Minute, nil)
+	p, err = whatif.PlanMaintenance(d, cases[:1], 2*time.Minute, nil)
 	require.NoError(t, err)
 	assert.Contains(t, p.Stages[0].Failed, "redis-2")
 }
@@ -259,12 +259,12 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	require.NoError(t, err)
 	var cases []*whatif.Case
 	for _, node := range []string{"a", "b"} {
-		c, err := whatif.Play(d, whatif.Event{Set: "drain", To: "node/" + node}, 10*time.Second, nil)
+		c, err := whatif.Simulate(d, whatif.Disruption{Action: "drain", Target: "node/" + node}, 10*time.Second, nil)
 		require.NoError(t, err)
 		require.Len(t, c.BlockedDrains, 1)
 		cases = append(cases, c)
 	}
-	p, err := whatif.Maintain(d, cases, time.Minute, nil)
+	p, err := whatif.PlanMaintenance(d, cases, time.Minute, nil)
 	require.NoError(t, err)
 	assert.Equal(t, "kubectl scale deployment web -n default --replicas 3", p.First[0])
 	assert.Equal(t, []string{"kubectl scale deployment web -n default --replicas 2"}, p.Last)
@@ -276,8 +276,8 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 
 // TestRequirements checks CEL conditions that are evaluated over the fields of a Case.
 func TestRequirements(t *testing.T) {
-	c := &whatif.Case{Lost: "zone/a", BlockedDrains: []whatif.Blocked{},
-		Workloads: []whatif.Workload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
+	c := &whatif.Case{Lost: "zone/a", BlockedDrains: []whatif.BlockedEviction{},
+		Workloads: []whatif.DegradedWorkload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}
 	for text, want := range map[string]bool{
 		`workloads.all(w, w.down < 60)`:                             true,
 		`workloads.all(w, w.below < 60 && w.lowest > 0)`:            false,
@@ -286,31 +286,31 @@ func TestRequirements(t *testing.T) {
 		`!lost.startsWith("zone/") || workloads.size() == 0`:        false,
 		`workloads.all(w, w.wanted - w.lowest < 2 || w.wanted > 2)`: true,
 	} {
-		r, issues := condition.OverFields[whatif.Case](text)
+		r, issues := condition.CompileForStruct[whatif.Case](text)
 		require.Empty(t, issues, text)
-		assert.Equal(t, condition.Value{Holds: want}, r.Of(c), text)
+		assert.Equal(t, condition.Result{Holds: want}, r.Evaluate(c), text)
 	}
-	r, issues := condition.OverFields[whatif.Case]("workloads[1].down < 60")
+	r, issues := condition.CompileForStruct[whatif.Case]("workloads[1].down < 60")
 	require.Empty(t, issues)
-	assert.Contains(t, r.Of(c).Err, "index out of bounds: 1")
+	assert.Contains(t, r.Evaluate(c).Err, "index out of bounds: 1")
 	for text, want := range map[string]string{"1 +": "mismatched input", "lost": "want a condition",
 		"pods.size() > 0":                "there are: blockedDrains, capacity, drained, lost, notReady, run, workloads",
 		"workloads.all(w, w.dwn < 60)":   `undefined field 'dwn' (did you mean "down"?)`,
 		"workloads.all(w, w.down < '1')": "a number is compared with text"} {
-		_, issues := condition.OverFields[whatif.Case](text)
+		_, issues := condition.CompileForStruct[whatif.Case](text)
 		require.NotEmpty(t, issues, text)
 		assert.Contains(t, issues[0].Message, want, text)
 	}
 }
 
-func TestTheWorstComesFirst(t *testing.T) {
+func TestSortPutsWorstCaseFirst(t *testing.T) {
 	var cases []*whatif.Case
-	for lost, w := range map[string]whatif.Workload{ // any order: the cases are sorted afterward
+	for lost, w := range map[string]whatif.DegradedWorkload{ // any order: the cases are sorted afterward
 		"whole": {Name: "deployment/shop/web", Wanted: 2, Lowest: 0, Below: 100},
 		"half":  {Name: "deployment/shop/web", Wanted: 2, Lowest: 1, Below: 100},
 		"bare":  {Name: "pod/shop/web", Wanted: 1, Lowest: 0, Below: 100, Down: 100},
 	} {
-		cases = append(cases, &whatif.Case{Lost: lost, Workloads: []whatif.Workload{w}})
+		cases = append(cases, &whatif.Case{Lost: lost, Workloads: []whatif.DegradedWorkload{w}})
 	}
 	whatif.Sort(cases)
 	assert.Equal(t, []string{"whole", "half", "bare"}, []string{cases[0].Lost, cases[1].Lost, cases[2].Lost})

@@ -18,83 +18,83 @@ import (
 
 // History is the recorded state of a cluster.
 type History struct {
-	world truth.World
-	whole bool // keep every version of every object, not just the latest version of watched resources
-	kinds []*kind
-	etcd  []version[truth.Etcd]
+	world     truth.World
+	keepAll   bool // keep every version of every object, not just the latest version of watched resources
+	resources []*resourceHistory
+	etcd      []version[truth.Etcd]
 }
 
-type kind struct {
+type resourceHistory struct {
 	*api.Resource
 	input    truth.Input
 	position uint64
 	versions map[string][]version[api.Object]    // object versions by namespace/name; a nil value marks a deletion
-	changed  func(key string, object api.Object) // change callback; nil if the resource is not watched
+	onChange func(key string, object api.Object) // change callback; nil if the resource is not watched
 }
 
 // version is a value together with the time from which it was valid.
 type version[T any] struct {
-	since sim.Time
-	is    T
+	validFrom sim.Time
+	value     T
 }
 
 // valueAt returns the value that was valid at time t, or the zero value if t precedes the first version.
-func at[T any](versions []version[T], t sim.Time) (is T) {
+func valueAt[T any](versions []version[T], t sim.Time) (value T) {
 	for _, v := range slices.Backward(versions) {
-		if v.since <= t {
-			return v.is
+		if v.validFrom <= t {
+			return v.value
 		}
 	}
-	return is
+	return value
 }
 
 // commitSampleInterval is how often the etcd commit index is recorded while nothing else changes. A heuristic: often
 // enough for the user to see it grow.
-const commitsEvery = 500 * time.Millisecond
+const commitSampleInterval = 500 * time.Millisecond
 
 // New returns an empty history. Each callback in follow is called for every changed object of its resource, with nil
 // for a deletion. Keys have the form namespace/name, as in default/web or /worker-1. If keepAll is set, all versions of
 // all resources are kept.
-func New(w truth.World, whole bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
-	h := &History{world: w, whole: whole}
+func New(w truth.World, keepAll bool, follow map[*api.Resource]func(key string, object api.Object)) *History {
+	h := &History{world: w, keepAll: keepAll}
 	for _, r := range api.Resources() {
-		if changed := follow[r]; whole || changed != nil {
-			h.kinds = append(h.kinds, &kind{r, truth.InputOf(r.Plural), 0, map[string][]version[api.Object]{}, changed})
+		if changed := follow[r]; keepAll || changed != nil {
+			h.resources = append(h.resources, &resourceHistory{r, truth.InputOf(r.Plural), 0, map[string][]version[api.Object]{}, changed})
 		}
 	}
 	return h
 }
 
 // Record records the changes in the inputs for which fresh returns true. It must be called between simulation events.
-func (h *History) Look(now sim.Time, fresh func(truth.Input) bool) {
-	for _, k := range h.kinds {
+func (h *History) Record(now sim.Time, fresh func(truth.Input) bool) {
+	for _, k := range h.resources {
 		if fresh(k.input) {
-			h.look(k, now)
+			h.recordResource(k, now)
 		}
 	}
-	if h.whole && fresh(truth.EtcdState) {
-		h.lookAtEtcd(now)
+	if h.keepAll && fresh(truth.EtcdState) {
+		h.recordEtcd(now)
 	}
 }
 
-func (h *History) look(k *kind, now sim.Time) {
+func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 	look := func(key string, object api.Object) {
 		old := k.versions[key]
-		if n := len(old); n == 0 && object == nil || n > 0 && old[n-1].is == object {
+		if n := len(old); n == 0 && object == nil || n > 0 && old[n-1].value == object {
 			return
 		}
-		if !h.whole {
+		if !h.keepAll {
 			old = old[:0]
 		}
-		if k.versions[key] = append(old, version[api.Object]{now, object}); k.changed != nil {
-			k.changed(key, object)
+		if k.versions[key] = append(old, version[api.Object]{now, object}); k.onChange != nil {
+			k.onChange(key, object)
 		}
 	}
 	keyOf := func(object api.Object) string { return object.GetNamespace() + "/" + object.GetName() }
 	changes, position, complete := h.world.Since(k.Resource, k.position)
 	k.position = position
 	for _, c := range changes {
-		look(keyOf(cmp.Or(c.Is, c.Was)), c.Is)
+		look(keyOf(cmp.Or(c.New, c.Old)), c.New)
 	}
 	if complete {
 		return
@@ -111,27 +111,27 @@ func (h *History) look(k *kind, now sim.Time) {
 	}
 }
 
-func (h *History) lookAtEtcd(now sim.Time) {
+func (h *History) recordEtcd(now sim.Time) {
 	state, n := h.world.Etcd(), len(h.etcd)
-	if n == 0 || moved(&h.etcd[n-1].is, &state) || now.Sub(h.etcd[n-1].since) >= commitsEvery {
+	if n == 0 || etcdChanged(&h.etcd[n-1].value, &state) || now.Sub(h.etcd[n-1].validFrom) >= commitSampleInterval {
 		state.Members = slices.Clone(state.Members)
 		h.etcd = append(h.etcd, version[truth.Etcd]{now, state})
 	}
 }
 
 // etcdChanged reports whether two etcd states differ in anything other than the commit index.
-func moved(a, b *truth.Etcd) bool {
+func etcdChanged(a, b *truth.Etcd) bool {
 	return a.Leader != b.Leader || a.Quorum != b.Quorum ||
 		!slices.EqualFunc(a.Members, b.Members, func(a, b truth.Member) bool {
 			return a.Name == b.Name && a.Up == b.Up && a.Connected == b.Connected && a.Role == b.Role && a.Term == b.Term &&
-				a.Stands == b.Stands
+				a.ElectionDeadline == b.ElectionDeadline
 		})
 }
 
 // versions returns all versions of the objects of a resource, oldest first.
 func (h *History) versions(res *api.Resource) map[string][]version[api.Object] {
-	if i := slices.IndexFunc(h.kinds, func(k *kind) bool { return k.Resource == res }); i >= 0 {
-		return h.kinds[i].versions
+	if i := slices.IndexFunc(h.resources, func(k *resourceHistory) bool { return k.Resource == res }); i >= 0 {
+		return h.resources[i].versions
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (h *History) Objects(res *api.Resource, t sim.Time) []api.Object {
 	var all []api.Object
 	versions := h.versions(res)
 	for _, key := range slices.Sorted(maps.Keys(versions)) {
-		if object := at(versions[key], t); object != nil {
+		if object := valueAt(versions[key], t); object != nil {
 			all = append(all, object)
 		}
 	}
@@ -150,8 +150,8 @@ func (h *History) Objects(res *api.Resource, t sim.Time) []api.Object {
 
 // Object returns an object as it was at time t, or nil if it did not exist.
 func (h *History) Object(res *api.Resource, namespace, name string, t sim.Time) api.Object {
-	return at(h.versions(res)[namespace+"/"+name], t)
+	return valueAt(h.versions(res)[namespace+"/"+name], t)
 }
 
 // Etcd returns the state of etcd at time t.
-func (h *History) Etcd(t sim.Time) truth.Etcd { return at(h.etcd, t) }
+func (h *History) Etcd(t sim.Time) truth.Etcd { return valueAt(h.etcd, t) }

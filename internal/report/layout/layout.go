@@ -22,22 +22,22 @@ import (
 // NBSP is a non-breaking space. Wrap never breaks a line at it, which keeps a number next to its unit.
 const NBSP = "\u00a0"
 
-var unbroken = strings.NewReplacer(NBSP, " ")
+var nbspToSpace = strings.NewReplacer(NBSP, " ")
 
 // NoBreak replaces the spaces in text so that Wrap keeps it on one line, for example a command that is meant to be
 // copied.
-func Whole(text string) string { return strings.ReplaceAll(text, " ", NBSP) }
+func NoBreak(text string) string { return strings.ReplaceAll(text, " ", NBSP) }
 
 // Wrap breaks text at spaces into lines of at most width columns. A longer word gets a line of its own. The result has
 // at least one line.
 func Wrap(text string, width int) []string {
 	if !strings.ContainsAny(text, "\n\t") && Width(text) <= width {
-		return []string{unbroken.Replace(text)}
+		return []string{nbspToSpace.Replace(text)}
 	}
 	var lines []string
 	line := ""
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '\n' || r == '\t' }) {
-		word = unbroken.Replace(word)
+		word = nbspToSpace.Replace(word)
 		switch {
 		case line == "":
 			line = word
@@ -50,9 +50,9 @@ func Wrap(text string, width int) []string {
 	}
 	lines = append(lines, line)
 	for i, line := range lines[1:] { // Reset an active color at the end of each line and reapply it on the next.
-		used := colour.FindAllString(lines[i], -1)
-		if len(used) > 0 && used[len(used)-1] != colourEnds {
-			lines[i] += colourEnds
+		used := ansiStyle.FindAllString(lines[i], -1)
+		if len(used) > 0 && used[len(used)-1] != ansiReset {
+			lines[i] += ansiReset
 			lines[i+1] = used[len(used)-1] + line
 		}
 	}
@@ -60,23 +60,23 @@ func Wrap(text string, width int) []string {
 }
 
 // numberWithUnit matches a number followed by its unit.
-var measure = regexp.MustCompile(`([0-9]) ((?:s|ms|min|h)\b|%)`)
+var numberWithUnit = regexp.MustCompile(`([0-9]) ((?:s|ms|min|h)\b|%)`)
 
 // Prose is like Wrap but keeps numbers on the same line as their units.
 func Prose(text string, width int) []string {
-	return Wrap(measure.ReplaceAllString(text, "$1"+NBSP+"$2"), width)
+	return Wrap(numberWithUnit.ReplaceAllString(text, "$1"+NBSP+"$2"), width)
 }
 
 // ansiStyle matches an ANSI escape sequence that sets the text style. ansiReset restores the default style.
-var colour = regexp.MustCompile("\x1b\\[[0-9;]*m")
+var ansiStyle = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-const colourEnds = "\x1b[0m"
+const ansiReset = "\x1b[0m"
 
 // Width returns the number of terminal columns that text occupies. A CJK character takes two; combining accents and
 // color codes take none.
 func Width(text string) int {
 	if strings.Contains(text, "\x1b") {
-		text = colour.ReplaceAllString(text, "")
+		text = ansiStyle.ReplaceAllString(text, "")
 	}
 	const accents = 0x300 // the first code point whose width may be 0 or 2
 	if strings.IndexFunc(text, func(r rune) bool { return r >= accents }) < 0 {
@@ -86,7 +86,7 @@ func Width(text string) int {
 }
 
 // Graphemes yields the grapheme clusters of text and their widths in columns.
-func Letters(text string) iter.Seq2[string, int] {
+func Graphemes(text string) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		for state := -1; text != ""; {
 			var letter string
@@ -103,7 +103,7 @@ func Letters(text string) iter.Seq2[string, int] {
 func Pad(text string, width int) string { return text + strings.Repeat(" ", max(width-Width(text), 0)) }
 
 // ExpandTabs replaces the tabs in a line with spaces, using 8-column tab stops.
-func Untab(line string) string {
+func ExpandTabs(line string) string {
 	if !strings.Contains(line, "\t") {
 		return line
 	}
@@ -167,7 +167,7 @@ type Page struct {
 
 // Print formats and writes text. Each line is a paragraph, a list item or, if it contains tabs, a table row.
 // Consecutive blank lines are collapsed.
-func (p Page) Say(format string, args ...any) {
+func (p Page) Print(format string, args ...any) {
 	var lines []string
 	var rows [][]string
 	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
@@ -175,7 +175,7 @@ func (p Page) Say(format string, args ...any) {
 			rows = append(rows, cells)
 			continue
 		}
-		lines = append(append(lines, Columns(rows, p.Width)...), paragraph(line, p.Width)...)
+		lines = append(append(lines, Columns(rows, p.Width)...), wrapParagraph(line, p.Width)...)
 		rows = nil
 	}
 	lines = append(lines, Columns(rows, p.Width)...)
@@ -187,7 +187,7 @@ func (p Page) Say(format string, args ...any) {
 }
 
 // Render executes a text/template and writes the result like Print.
-func (p Page) Fill(text string, functions template.FuncMap, data any) error {
+func (p Page) Render(text string, functions template.FuncMap, data any) error {
 	t, err := template.New("").Funcs(functions).Parse(text)
 	if err != nil {
 		return err
@@ -196,7 +196,7 @@ func (p Page) Fill(text string, functions template.FuncMap, data any) error {
 	if err := t.Execute(&filled, data); err != nil {
 		return err
 	}
-	p.Say("%s", strings.TrimSuffix(filled.String(), "\n"))
+	p.Print("%s", strings.TrimSuffix(filled.String(), "\n"))
 	return nil
 }
 
@@ -219,18 +219,18 @@ func Columns(rows [][]string, width int) (lines []string) {
 			}
 			if c := &columns[i]; len(row) > 1 {
 				c.width = max(c.width, Width(cell))
-				c.gap = max(c.gap, min(Width(strings.TrimSpace(cell)), len(gap)))
-				for _, word := range paragraph(cell, 0) {
+				c.gap = max(c.gap, min(Width(strings.TrimSpace(cell)), len(columnGap)))
+				for _, word := range wrapParagraph(cell, 0) {
 					c.least = max(c.least, Width(word))
 				}
 			}
 		}
 	}
-	if len(rows) == 1 && capitals(colour.ReplaceAllString(strings.Join(rows[0], ""), "")) {
+	if len(rows) == 1 && isUpperCase(ansiStyle.ReplaceAllString(strings.Join(rows[0], ""), "")) {
 		return nil
 	}
 	if last := len(columns) - 1; last >= 0 { // Nothing follows the last column, so a long word may overflow it.
-		columns[last].least = min(columns[last].least, narrow)
+		columns[last].least = min(columns[last].least, minProseWidth)
 	}
 	for shrinks := true; shrinks; {
 		total, widest := 0, -1
@@ -240,19 +240,19 @@ func Columns(rows [][]string, width int) (lines []string) {
 				widest = i
 			}
 		}
-		if shrinks = total-len(gap) > width && widest >= 0; shrinks {
+		if shrinks = total-len(columnGap) > width && widest >= 0; shrinks {
 			columns[widest].width--
 		}
 	}
 	for _, row := range rows {
 		if len(row) == 1 {
-			lines = append(lines, paragraph(row[0], width)...)
+			lines = append(lines, wrapParagraph(row[0], width)...)
 			continue
 		}
 		var block []string
 		at := 0
 		for i, cell := range row {
-			block = Join(block, at, paragraph(cell, columns[i].width))
+			block = Join(block, at, wrapParagraph(cell, columns[i].width))
 			at += columns[i].width + columns[i].gap
 		}
 		lines = append(lines, block...)
@@ -272,19 +272,21 @@ func Join(left []string, column int, right []string) []string {
 }
 
 // WithPrefix puts mark before the first line and indents the other lines to match.
-func Beside(mark string, lines []string) []string { return Join([]string{mark}, Width(mark), lines) }
+func WithPrefix(mark string, lines []string) []string {
+	return Join([]string{mark}, Width(mark), lines)
+}
 
 // wrapParagraph wraps a paragraph or list item, indenting all lines like the first.
-func paragraph(text string, width int) []string {
+func wrapParagraph(text string, width int) []string {
 	said := strings.TrimPrefix(strings.TrimLeft(text, " "), "- ")
 	mark := text[:len(text)-len(said)]
-	return Beside(mark, Prose(said, width-len(mark)))
+	return WithPrefix(mark, Prose(said, width-len(mark)))
 }
 
 // JoinLimited joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".
-func Some(names []string, most int) string {
-	if len(names) > most {
-		names = append(names[:most:most], fmt.Sprintf("%d more", len(names)-most))
+func JoinLimited(names []string, limit int) string {
+	if len(names) > limit {
+		names = append(names[:limit:limit], fmt.Sprintf("%d more", len(names)-limit))
 	}
 	return english.WordSeries(names, "and")
 }

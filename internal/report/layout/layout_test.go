@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func lines(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
+func splitLines(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
 
 func TestAScriptIsLaidOutSoThatItCanBeCopied(t *testing.T) {
 	script := `
@@ -21,7 +21,7 @@ spec:
   text: this line of a document is longer than the page is wide, and stays
 EOF
 kubectl get pods --all-namespaces -o wide --sort-by .metadata.name --show-labels`
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 $ for m in cp-1 cp-2; do
     ssh $m \
       'systemctl   stop a-service-with-a-long-name-that-stays-whole'
@@ -37,25 +37,25 @@ $ kubectl get pods --all-namespaces -o wide \
 	assert.Equal(t, []string{`$ echo "not closed`}, Command(`echo "not closed`, 10), "what is no script stays as it is")
 }
 
-func TestATableThatIsTooWideLosesWhatMattersLeast(t *testing.T) {
+func TestWideTableDropsLeastImportantColumns(t *testing.T) {
 	table := `
 NAME           READY   STATUS    RESTARTS   AGE   IP           NODE       NOMINATED NODE
 web-1          1/1     Running   0          3m    10.244.1.2   worker-1   <none>
 web-2-longer   1/1     Running   0          3m    10.244.2.2   worker-2   <none>`
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 NAME           READY   STATUS    RESTARTS   AGE   IP           NODE
 web-1          1/1     Running   0          3m    10.244.1.2   worker-1
 web-2-longer   1/1     Running   0          3m    10.244.2.2   worker-2`), Output(table, 72, false))
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 NAME           READY   STATUS    NODE
 web-1          1/1     Running   worker-1
 web-2-longer   1/1     Running   worker-2`), Output(table, 42, false))
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 PV      ATTACHED
 pvc-1   true`), Output(`
 NAME                                   PV      ATTACHED
 csi-59012916e5b0399ea75d7987ef1e56c0   pvc-1   true`, 40, false))
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 TYPE      MESSAGE
 Warning   a sentence is wrapped in
           its column`), Output(`
@@ -63,8 +63,8 @@ TYPE      MESSAGE
 Warning   a sentence is wrapped in its column`, 34, false))
 }
 
-func TestATableWithBordersIsOneLikeOthers(t *testing.T) {
-	assert.Equal(t, lines(`
+func TestBorderedTableDropsColumns(t *testing.T) {
+	assert.Equal(t, splitLines(`
 +---------------------+-----------+
 |      ENDPOINT       | IS LEADER |
 +---------------------+-----------+
@@ -79,8 +79,8 @@ after`), Output(`
 after`, 44, false))
 }
 
-func TestEventsOfADescriptionAreATable(t *testing.T) {
-	assert.Equal(t, lines(`
+func TestDescribeEventsAreParsedAsTable(t *testing.T) {
+	assert.Equal(t, splitLines(`
 Events:
   Type     Reason   Message
   ----     ------   -------
@@ -100,7 +100,7 @@ func TestEachTableOfAStepKeepsItsRows(t *testing.T) {
 	assert.Len(t, Output(nodes+pods, 80, false), 20)
 }
 
-func TestOfALongTableTheRowsThatDifferAreShown(t *testing.T) {
+func TestLongTableKeepsUnusualRows(t *testing.T) {
 	table := "NAME   STATUS\n"
 	for i := range 80 {
 		table += fmt.Sprintf("p-%02d   %s\n", i, map[bool]string{true: "Pending", false: "Running"}[i == 40])
@@ -113,7 +113,7 @@ func TestOfALongTableTheRowsThatDifferAreShown(t *testing.T) {
 }
 
 func TestOtherOutputIsWrappedAndKeepsItsEnd(t *testing.T) {
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 error: it
   did not work`), Output("error: it did not work", 14, false))
 	described := strings.Repeat("Name:   db-0\n--\nNode:   worker-1\n", 9)
@@ -128,7 +128,7 @@ error: it
 	assert.Equal(t, strings.Repeat("x", 30), shown[10])
 }
 
-func TestWhatALineRepeatsOfAnEarlierOneIsLeftOut(t *testing.T) {
+func TestRedundantSummaryLineIsOmitted(t *testing.T) {
 	why := "cannot delete Pods that declare no controller (use --force to override): default/lonely"
 	said := "error: unable to drain node \"worker-1\" due to error: " + why + ", continuing command..."
 	assert.Equal(t, []string{why}, Output(said+"\n"+why+"\n", 200, false))
@@ -138,18 +138,18 @@ func TestWhatALineRepeatsOfAnEarlierOneIsLeftOut(t *testing.T) {
 	assert.Equal(t, []string{other, why}, Output(both+"\n"+other+"\n"+why+"\n", 200, false))
 }
 
-func TestLogsAreShortenedToWhatTheySay(t *testing.T) {
+func TestLogsAreReducedToMessages(t *testing.T) {
 	log := `{"level":"info","ts":"2026-01-01T00:01:18Z","caller":"a.go:65","msg":"created temporary db file"}
 {"level":"warn","ts":"2026-01-01T00:01:45Z","msg":"retrying","attempt":0,"error":"rpc error: unhealthy cluster"}
 2026-01-01T00:01:55Z info snapshot/v3_snapshot.go:265 restoring snapshot {"path": "/root/snap.db"}
 `
 	assert.Equal(t, []string{"warn: retrying: rpc error: unhealthy cluster"}, Output(log, 80, false))
-	assert.Equal(t, []string{"info: restoring snapshot"}, Output(lines(log)[2], 80, false))
+	assert.Equal(t, []string{"info: restoring snapshot"}, Output(splitLines(log)[2], 80, false))
 	assert.Len(t, Output(log, 1000, true), 3)
 }
 
 func TestEventsKeepTheirMessage(t *testing.T) {
-	assert.Equal(t, lines(`
+	assert.Equal(t, splitLines(`
 REASON             OBJECT      MESSAGE
 FailedScheduling   pod/web-1   0/4 nodes are available:
                                2 Insufficient cpu`), Output(`
@@ -157,20 +157,20 @@ LAST SEEN   TYPE      REASON             OBJECT      MESSAGE
 82s         Warning   FailedScheduling   pod/web-1   0/4 nodes are available: 2 Insufficient cpu`, 56, false))
 }
 
-func TestEachCommandStandsAboveWhatItPrinted(t *testing.T) {
+func TestEachCommandPrecedesItsOutput(t *testing.T) {
 	script := "kubectl get pods\nfor i in 1 2; do\n  echo $i\ndone; date"
 	typed := Terminal(script, []string{"NAME\n", "1\n2\n", "now\n"}, 80, false)
-	assert.Equal(t, []Typed{
+	assert.Equal(t, []CommandBlock{
 		{[]string{"$ kubectl get pods"}, []string{"NAME"}},
 		{[]string{"$ for i in 1 2; do", "    echo $i", "  done; date"}, []string{"1", "2", "now"}},
 	}, typed)
 }
 
-func TestTextTakesItsColumnsOfATerminal(t *testing.T) {
+func TestWidthCountsTerminalColumns(t *testing.T) {
 	for text, want := range map[string]string{"web": "web  |", "日本": "日本 |", "e\u0301te\u0301": "e\u0301te\u0301  |",
 		"ä…": "ä…   |", "🚀": "🚀   |"} {
 		assert.Equal(t, want, Pad(text, 5)+"|")
 	}
-	assert.Equal(t, "a       日本    c", Untab("a\t日本\tc"))
+	assert.Equal(t, "a       日本    c", ExpandTabs("a\t日本\tc"))
 	assert.Equal(t, []string{"日本語", "日本語"}, Wrap("日本語 日本語", 12))
 }

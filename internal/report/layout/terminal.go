@@ -12,22 +12,22 @@ import (
 )
 
 // CommandBlock holds the formatted lines of one command and of its output.
-type Typed struct{ Command, Output []string }
+type CommandBlock struct{ Command, Output []string }
 
 // Terminal lays out a script and its output as a terminal would show them: each command after a "$", with its output
 // below. Long commands are continued with a backslash so that they can be copied; quoted text and here-documents are
 // not wrapped. screen holds the output of each command.
-func Terminal(script string, screen []string, width int, full bool) []Typed {
+func Terminal(script string, screen []string, width int, full bool) []CommandBlock {
 	script = strings.TrimSpace(script)
-	s := dissect(script)
-	var all []Typed
+	s := parseScript(script)
+	var all []CommandBlock
 	start := 0
 	for i, line := range strings.Split(script, "\n") {
-		prefix, begun := "  ", s.begins[i+1]
+		prefix, begun := "  ", s.commandsByLine[i+1]
 		if begun > 0 || all == nil {
 			printed := screen[:min(begun, len(screen))]
 			screen = screen[len(printed):]
-			all = append(all, Typed{Output: Output(strings.Join(printed, ""), width, full)})
+			all = append(all, CommandBlock{Output: Output(strings.Join(printed, ""), width, full)})
 			prefix = "$ "
 		}
 		typed := &all[len(all)-1]
@@ -51,25 +51,25 @@ func Command(script string, width int) []string {
 
 // script records the positions at which a shell script can be split.
 type script struct {
-	begins map[int]int // number of commands by starting line; one that starts on the last line of another is counted with it
-	words  []int       // byte offsets of words, excluding those in here-documents
+	commandsByLine map[int]int // number of commands by starting line; one that starts on the last line of another is counted with it
+	wordOffsets    []int       // byte offsets of words, excluding those in here-documents
 }
 
 // parseScript finds the split positions of a script. A script with a syntax error is treated as a single command that
 // cannot be split.
-func dissect(text string) *script {
+func parseScript(text string) *script {
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
-		return &script{begins: map[int]int{1: 1}}
+		return &script{commandsByLine: map[int]int{1: 1}}
 	}
-	s := &script{begins: map[int]int{}}
+	s := &script{commandsByLine: map[int]int{}}
 	begins, ends := 0, 0
 	for _, command := range file.Stmts {
 		if line := int(command.Pos().Line()); line != ends {
 			begins = line
 		}
 		ends = int(command.End().Line())
-		s.begins[begins]++
+		s.commandsByLine[begins]++
 	}
 	var document *syntax.Word
 	syntax.Walk(file, func(node syntax.Node) bool {
@@ -81,11 +81,11 @@ func dissect(text string) *script {
 		}
 		switch node.(type) {
 		case *syntax.Assign, *syntax.Word, *syntax.Stmt, *syntax.Redirect:
-			s.words = append(s.words, int(node.Pos().Offset()))
+			s.wordOffsets = append(s.wordOffsets, int(node.Pos().Offset()))
 		}
 		return true
 	})
-	slices.Sort(s.words)
+	slices.Sort(s.wordOffsets)
 	return s
 }
 
@@ -95,7 +95,7 @@ func (s *script) fold(text string, from, to, width int) []string {
 	room := width - 2
 	for Width(text[from:to]) > room {
 		at := 0
-		for _, word := range s.words {
+		for _, word := range s.wordOffsets {
 			if word <= from || word >= to || text[word-1] != ' ' ||
 				strings.TrimSpace(text[from:word]) == "" { // never break between the indentation and the first word
 				continue
@@ -124,17 +124,17 @@ func Output(text string, width int, full bool) (out []string) {
 		}
 	}
 	if !full {
-		lines = withoutSummaries(withoutLogs(lines))
+		lines = withoutSummaries(condenseLogs(lines))
 	}
 	for n := 0; len(lines) > 0; lines = lines[n:] {
-		if rows := tableOf(lines); rows != nil {
-			out, n = append(out, table(rows, width, full)...), len(rows)
+		if rows := parseTable(lines); rows != nil {
+			out, n = append(out, formatTable(rows, width, full)...), len(rows)
 			continue
 		}
-		for n = 1; n < len(lines) && tableOf(lines[n:]) == nil; {
+		for n = 1; n < len(lines) && parseTable(lines[n:]) == nil; {
 			n++
 		}
-		out = append(out, answer(lines[:n], width, full)...)
+		out = append(out, formatPlainOutput(lines[:n], width, full)...)
 	}
 	return out
 }
@@ -164,24 +164,24 @@ func Hang(line string, width int) []string {
 	for i := range parts[1:] {
 		parts[i+1] = "  " + parts[i+1]
 	}
-	return Beside(indent, parts)
+	return WithPrefix(indent, parts)
 }
 
 // minOmittedLines is the smallest number of lines worth omitting. A heuristic: the note about the omission takes a line
 // itself.
-const least = 4
+const minOmittedLines = 4
 
 // formatPlainOutput lays out output lines that are not a table. It omits the middle of long output, because the outcome
 // is at the end.
-func answer(lines []string, width int, full bool) (laid []string) {
+func formatPlainOutput(lines []string, width int, full bool) (laid []string) {
 	const most, last = 10, 3 // Lines kept in total and from the end. A heuristic: enough for a result and its reason.
 	if !full {
-		lines = counted(lines)
+		lines = collapseRepeats(lines)
 	}
 	for _, line := range lines {
 		laid = append(laid, Hang(line, width)...)
 	}
-	if full || len(laid) < most+least {
+	if full || len(laid) < most+minOmittedLines {
 		return laid
 	}
 	left := fmt.Sprintf("... %d more lines (-v shows them)", len(laid)-most)
@@ -189,7 +189,7 @@ func answer(lines []string, width int, full bool) (laid []string) {
 }
 
 // collapseRepeats replaces repeated lines with one line and a count, if any line occurs at least three times.
-func counted(lines []string) []string {
+func collapseRepeats(lines []string) []string {
 	var first []string
 	times, often := map[string]int{}, 0
 	for _, line := range lines {
@@ -212,7 +212,7 @@ var textLog = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\S+\s+(info|warn|error|fatal)
 
 // condenseLogs reduces structured log lines to level, message and error. Info and debug lines are dropped unless there
 // is no other output.
-func withoutLogs(lines []string) []string {
+func condenseLogs(lines []string) []string {
 	var all, trouble []string
 	for _, line := range lines {
 		var log struct{ Level, Msg, Error string }
@@ -236,30 +236,30 @@ func withoutLogs(lines []string) []string {
 }
 
 // columnGap is the minimum separator between table columns. A single space may be part of a header.
-const gap = "  "
+const columnGap = "  "
 
 // underline matches the dashed line below a table header in kubectl describe output.
 var underline = regexp.MustCompile(`^ *(-+ +)+-+$`)
 
 // parseTable splits the kubectl or etcdctl table at the start of lines into cells, which keep their padding and
 // borders. It returns nil if lines do not start with a table.
-func tableOf(lines []string) (rows [][]string) {
+func parseTable(lines []string) (rows [][]string) {
 	bordered := strings.HasPrefix(lines[0], "+--")
 	underlined := len(lines) > 1 && underline.MatchString(lines[1])
-	if !bordered && !underlined && (lines[0][0] == ' ' || !capitals(lines[0])) {
+	if !bordered && !underlined && (lines[0][0] == ' ' || !isUpperCase(lines[0])) {
 		return nil
 	}
 	left := lines[0][:len(lines[0])-len(strings.TrimLeft(lines[0], " "))]
 	starts := []int{0}
 	for i, r := range lines[0] {
-		if i > len(left) && (bordered && r == '+' || !bordered && r != ' ' && strings.HasSuffix(lines[0][:i], gap)) {
+		if i > len(left) && (bordered && r == '+' || !bordered && r != ' ' && strings.HasSuffix(lines[0][:i], columnGap)) {
 			starts = append(starts, i)
 		}
 	}
 	for i, line := range lines {
-		row := cut(line, starts)
+		row := splitRow(line, starts)
 		if row == nil || !strings.HasPrefix(line, left) || bordered && !strings.ContainsAny(line[:1], "+|") ||
-			i > 0 && !bordered && !underlined && capitals(line) {
+			i > 0 && !bordered && !underlined && isUpperCase(line) {
 			break
 		}
 		rows = append(rows, row)
@@ -270,12 +270,12 @@ func tableOf(lines []string) (rows [][]string) {
 	return rows
 }
 
-func capitals(line string) bool {
+func isUpperCase(line string) bool {
 	return line == strings.ToUpper(line) && line != strings.ToLower(line)
 }
 
 // splitRow splits a line at the given column offsets. It returns nil if a cell overflows its column.
-func cut(text string, starts []int) (row []string) {
+func splitRow(text string, starts []int) (row []string) {
 	line := []rune(text)
 	for i, start := range starts {
 		if start > 0 && start <= len(line) && !strings.ContainsRune(" -", line[start-1]) {
@@ -291,38 +291,38 @@ func cut(text string, starts []int) (row []string) {
 }
 
 // droppableColumns lists the headers of the columns that are dropped when a table is too wide, least important first.
-var seldom = strings.Split("NOMINATED NODE|READINESS GATES|KERNEL-VERSION|OS-IMAGE|CONTAINER-RUNTIME|EXTERNAL-IP|"+
-	"INTERNAL-IP|SELECTOR|NODE SELECTOR|IMAGES|CONTAINERS|ATTACHER|"+digest+"|IP|FROM|AGE|RESTARTS|TYPE|LAST SEEN|"+
+var droppableColumns = strings.Split("NOMINATED NODE|READINESS GATES|KERNEL-VERSION|OS-IMAGE|CONTAINER-RUNTIME|EXTERNAL-IP|"+
+	"INTERNAL-IP|SELECTOR|NODE SELECTOR|IMAGES|CONTAINERS|ATTACHER|"+digestColumn+"|IP|FROM|AGE|RESTARTS|TYPE|LAST SEEN|"+
 	"DOWNGRADE ENABLED|DOWNGRADE TARGET VERSION|PERCENTAGE NOT IN USE|IN USE|QUOTA|STORAGE VERSION|ERRORS|ID|"+
 	"IS LEARNER|RAFT APPLIED INDEX|PEER ADDRS|VERSION|ROLES", "|")
 
 // digestColumn is a pseudo-header for a column of generated hash names, such as those of VolumeAttachments.
-const digest = "digest"
+const digestColumn = "digest"
 
-var digests = regexp.MustCompile("[0-9a-f]{32}")
+var digestPattern = regexp.MustCompile("[0-9a-f]{32}")
 
 // minProseWidth is the minimum width of a column of wrapped text. A heuristic for readability.
-const narrow = 24
+const minProseWidth = 24
 
 // formatTable lays out a table. If it is too wide, unimportant columns are dropped and text in the last column is
 // wrapped.
-func table(rows [][]string, width int, full bool) (lines []string) {
+func formatTable(rows [][]string, width int, full bool) (lines []string) {
 	all, last := len(rows), len(rows[0])-1
 	if !full {
-		rows = telling(rows)
+		rows = selectRows(rows)
 	}
 	sentence := func(row []string) bool { return strings.Count(strings.Trim(row[last], " "), " ") > 2 }
 	tooWide := func(row []string) bool {
 		return Width(strings.TrimRight(strings.Join(row, ""), " ")) > width &&
-			(!sentence(row) || Width(strings.Join(row[:last], ""))+narrow > width)
+			(!sentence(row) || Width(strings.Join(row[:last], ""))+minProseWidth > width)
 	}
 	heading := func(c int) string {
-		if digests.MatchString(rows[1][c]) {
-			return digest
+		if digestPattern.MatchString(rows[1][c]) {
+			return digestColumn
 		}
 		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |") // In a bordered table, the header is the second row.
 	}
-	for _, title := range seldom {
+	for _, title := range droppableColumns {
 		for c := range rows[0] {
 			if strings.EqualFold(heading(c), title) && slices.ContainsFunc(rows, tooWide) {
 				for _, row := range rows {
@@ -333,7 +333,7 @@ func table(rows [][]string, width int, full bool) (lines []string) {
 	}
 	for _, row := range rows {
 		before := strings.Join(row[:last], "")
-		lines = append(lines, Beside(before, Wrap(row[last], max(width-Width(before), 1)))...)
+		lines = append(lines, WithPrefix(before, Wrap(row[last], max(width-Width(before), 1)))...)
 	}
 	if left := all - len(rows); left > 0 {
 		lines = append(lines, fmt.Sprintf("... %d more like these (-v shows them)", left))
@@ -342,9 +342,9 @@ func table(rows [][]string, width int, full bool) (lines []string) {
 }
 
 // selectRows shortens a long table. It keeps the header and prefers rows with an uncommon status.
-func telling(rows [][]string) (shown [][]string) {
+func selectRows(rows [][]string) (shown [][]string) {
 	const most = 16 // Maximum number of rows. A heuristic: the node count of a small cluster.
-	if len(rows) <= most+least {
+	if len(rows) <= most+minOmittedLines {
 		return rows
 	}
 	conditions, times := make([]string, len(rows)), map[string]int{}
@@ -356,14 +356,14 @@ func telling(rows [][]string) (shown [][]string) {
 		}
 		times[conditions[i]]++
 	}
-	for _, i := range Foremost(most+1, len(rows), func(i int) int { return min(times[conditions[i]], i*len(rows)) }) {
+	for _, i := range TopIndexes(most+1, len(rows), func(i int) int { return min(times[conditions[i]], i*len(rows)) }) {
 		shown = append(shown, rows[i])
 	}
 	return shown
 }
 
 // TopIndexes returns, in ascending order, the indexes of the count lowest-ranked items among the first all items.
-func Foremost(count, all int, rank func(i int) int) []int {
+func TopIndexes(count, all int, rank func(i int) int) []int {
 	order := make([]int, all)
 	for i := range order {
 		order[i] = i

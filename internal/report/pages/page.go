@@ -26,7 +26,7 @@ import (
 )
 
 //go:embed page.html
-var parts string
+var sharedTemplates string
 
 // Style is the style sheet of all pages.
 //
@@ -39,48 +39,48 @@ var Style string
 var Script string
 
 // RunView is the template data for one run: the run and its playback data.
-type Reel struct {
-	*story.Run
+type RunView struct {
+	*story.RunRecord
 	Film *Film
 }
 
 // NewRunView returns the template data for a run.
-func NewReel(run *story.Run) *Reel { return &Reel{Run: run, Film: FilmOf(run)} }
+func NewRunView(run *story.RunRecord) *RunView { return &RunView{RunRecord: run, Film: NewFilm(run)} }
 
 // HTML writes a page with one or more runs.
-func HTML(w io.Writer, runs []*story.Run) error {
-	var all []*Reel
+func HTML(w io.Writer, runs []*story.RunRecord) error {
+	var all []*RunView
 	for _, run := range runs {
-		all = append(all, NewReel(run))
+		all = append(all, NewRunView(run))
 	}
-	return Fill(w, `{{template "runs" .}}`, nil, all)
+	return Render(w, `{{template "runs" .}}`, nil, all)
 }
 
 // Render executes the template markup with data. The markup may use the shared templates and functions of all pages,
 // plus the functions in more.
-func Fill(w io.Writer, markup string, more template.FuncMap, data any) error {
-	all := template.Must(template.New("").Funcs(template.FuncMap(story.Asked)).Funcs(functions).Funcs(more).Parse(parts))
+func Render(w io.Writer, markup string, more template.FuncMap, data any) error {
+	all := template.Must(template.New("").Funcs(template.FuncMap(story.TemplateFuncs)).Funcs(templateFuncs).Funcs(more).Parse(sharedTemplates))
 	return template.Must(all.Parse(markup)).Execute(w, data)
 }
 
-var functions = template.FuncMap{
+var templateFuncs = template.FuncMap{
 	"style":    func() template.CSS { return template.CSS(Style) },
 	"script":   func() template.JS { return template.JS(Script) },
-	"clock":    story.Clock,
-	"span":     story.Span,
-	"opening":  story.Opening,
-	"tell":     story.Tell,
-	"sends":    story.Sends,
+	"clock":    story.FormatClock,
+	"span":     story.FormatDuration,
+	"opening":  story.DescribeInitialState,
+	"tell":     story.BuildScenes,
+	"sends":    story.DescribeProbe,
 	"hints":    story.Hints,
 	"headline": (*runner.StepResult).Headline,
-	"tone":     toneOf,
+	"tone":     toneClass,
 	"output":   outputOf,
-	"lesson":   sections,
+	"lesson":   parseLesson,
 	"command":  func(s *runner.StepResult) string { return strings.Join(layout.Command(s.Command, 1000), "\n") },
 }
 
 // commandOutput is the output of a command, prepared for display.
-type output struct {
+type commandOutput struct {
 	Text  string
 	Lines int
 	Last  string
@@ -88,16 +88,16 @@ type output struct {
 	Table bool // the output has columns and must not be wrapped
 }
 
-var columns = regexp.MustCompile(`\S {2,}\S`)
+var columnGapPattern = regexp.MustCompile(`\S {2,}\S`)
 
-func outputOf(s *runner.StepResult) *output {
+func outputOf(s *runner.StepResult) *commandOutput {
 	const short, shortTable, most = 8, 25, 1000 // Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
 	text := strings.Trim(strings.Join(s.Screen, ""), "\n")
 	if text == "" {
 		return nil
 	}
 	lines := strings.Split(text, "\n")
-	o := &output{Text: text, Lines: len(lines), Table: columns.MatchString(text)}
+	o := &commandOutput{Text: text, Lines: len(lines), Table: columnGapPattern.MatchString(text)}
 	o.Long = len(lines) > short && !o.Table || len(lines) > shortTable
 	for _, line := range lines {
 		if strings.ContainsFunc(line, unicode.IsLetter) {
@@ -112,12 +112,12 @@ func outputOf(s *runner.StepResult) *output {
 }
 
 // lessonSection is a run of Markdown blocks of one kind: "text", "heading", "code", "item" or "numbered".
-type section struct {
+type lessonSection struct {
 	Kind  string
 	Lines []string
 }
 
-func sections(markdown string) (all []section) {
+func parseLesson(markdown string) (all []lessonSection) {
 	for _, block := range layout.Markdown(markdown) {
 		if block.Kind == "item" && block.Mark != "- " {
 			block.Kind = "numbered"
@@ -126,7 +126,7 @@ func sections(markdown string) (all []section) {
 			continue
 		}
 		if n := len(all); n == 0 || all[n-1].Kind != block.Kind {
-			all = append(all, section{Kind: block.Kind})
+			all = append(all, lessonSection{Kind: block.Kind})
 		}
 		last := &all[len(all)-1]
 		last.Lines = append(last.Lines, block.Text)
@@ -134,7 +134,7 @@ func sections(markdown string) (all []section) {
 	return all
 }
 
-func toneOf(t story.Tone) string {
-	return [...]string{story.Plain: "plain", story.Loss: "loss", story.Repair: "repair", story.Explain: "explain",
-		story.Act: "act", story.Strong: "strong"}[t]
+func toneClass(t story.Tone) string {
+	return [...]string{story.TonePlain: "plain", story.ToneFailure: "loss", story.ToneRecovery: "repair", story.ToneDetail: "explain",
+		story.ToneAction: "act", story.ToneStrong: "strong"}[t]
 }

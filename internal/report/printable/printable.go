@@ -22,7 +22,7 @@ import (
 
 // Text escapes the control and invisible characters in text, except newlines and tabs.
 func Text(text string) string {
-	if plain(text) {
+	if isPlainASCII(text) {
 		return text
 	}
 	var b strings.Builder
@@ -33,7 +33,7 @@ func Text(text string) string {
 		case r == '\r' && strings.HasPrefix(text[i+1:], "\n"): // Drop the CR of a CRLF line ending.
 		case r == utf8.RuneError && size == 1:
 			fmt.Fprintf(&b, `\x%02x`, text[i])
-		case visible(r):
+		case isVisible(r):
 			b.WriteRune(r)
 		case r < ' ':
 			fmt.Fprintf(&b, `\x%02x`, r)
@@ -47,7 +47,7 @@ func Text(text string) string {
 }
 
 // isPlainASCII reports whether text contains only printable ASCII, newlines and tabs.
-func plain(text string) bool {
+func isPlainASCII(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; (c < ' ' || c > '~') && c != '\n' && c != '\t' {
 			return false
@@ -58,7 +58,7 @@ func plain(text string) bool {
 
 // isVisible reports whether a terminal displays r instead of interpreting or hiding it. Newlines and tabs count as
 // visible.
-func visible(r rune) bool {
+func isVisible(r rune) bool {
 	return r == '\n' || r == '\t' ||
 		unicode.IsGraphic(r) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
@@ -75,7 +75,7 @@ func Clean(v any) { clean(reflect.ValueOf(v).Elem(), Line) }
 func clean(v reflect.Value, form func(string) string) {
 	switch v.Kind() {
 	case reflect.String:
-		if text := v.String(); v.CanSet() && (!plain(text) || strings.ContainsAny(text, "\n\t")) {
+		if text := v.String(); v.CanSet() && (!isPlainASCII(text) || strings.ContainsAny(text, "\n\t")) {
 			v.SetString(form(text))
 		}
 	case reflect.Pointer:
@@ -100,19 +100,19 @@ func clean(v reflect.Value, form func(string) string) {
 }
 
 // allowedStyle matches the ANSI style sequences that reports use.
-var colour = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
+var allowedStyle = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
 
 // Writer sanitizes its input with Text and writes it to To. The color codes used by reports are passed through.
 type Writer struct{ To io.Writer }
 
 func (w *Writer) Write(p []byte) (int, error) {
 	text := string(p)
-	if plain(text) {
+	if isPlainASCII(text) {
 		return w.To.Write(p)
 	}
 	var b strings.Builder
 	rest := 0
-	for _, at := range colour.FindAllStringIndex(text, -1) {
+	for _, at := range allowedStyle.FindAllStringIndex(text, -1) {
 		b.WriteString(Text(text[rest:at[0]]) + text[at[0]:at[1]])
 		rest = at[1]
 	}
@@ -124,7 +124,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 }
 
 // ShellQuote quotes word for bash if necessary.
-func Quoted(word string) string {
+func ShellQuote(word string) string {
 	if quoted, err := syntax.Quote(word, syntax.LangBash); err == nil {
 		return quoted
 	}

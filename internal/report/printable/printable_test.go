@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestWhatAScreenWouldObeyIsWrittenOut(t *testing.T) {
+func TestControlCharactersAreEscaped(t *testing.T) {
 	for text, want := range map[string]string{
 		"plain text,\n\twith ✓ and é":    "plain text,\n\twith ✓ and é",
 		"\x1b[2Jcleared":                 `\x1b[2Jcleared`,
@@ -40,7 +40,7 @@ func TestCleanReachesEveryString(t *testing.T) {
 	assert.Equal(t, whole{[]part{{"a b"}}, &part{`\x1b`}, "a\n\\x1b", "\x1b"}, v)
 }
 
-func TestWriterPassesTheColoursOfReports(t *testing.T) {
+func TestWriterKeepsReportColors(t *testing.T) {
 	var out bytes.Buffer
 	w := &Writer{&out}
 	n, err := fmt.Fprint(w, "\x1b[32mpass\x1b[0m \x1b[8mhidden")

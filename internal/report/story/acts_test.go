@@ -14,8 +14,8 @@ import (
 )
 
 // newFaultRun returns a run with a partition, an isolated zone and a zone state change.
-func actsRun() *Run {
-	run := &Run{Name: "acts", Source: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true,
+func newFaultRun() *RunRecord {
+	run := &RunRecord{Name: "acts", Source: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true,
 		Steps: []runner.StepResult{{Name: "cut", Command: "fault partition worker-1,worker-2 cp-1", T: time.Minute},
 			{Name: "get", Command: "kubectl get nodes",
 				Screen: []string{"NAME     STATUS\nworker-1 Ready\n"}, T: 90 * time.Second},
@@ -41,34 +41,34 @@ func actsRun() *Run {
 	return run
 }
 
-func TestFaultIsToldOnceAndNotWhereTheCommandNamesIt(t *testing.T) {
+func TestFaultIsReportedOnceUnlessCommandNamesIt(t *testing.T) {
 	var text bytes.Buffer
-	Text(&text, actsRun(), Style{Width: 80})
+	WriteText(&text, newFaultRun(), Style{Width: 80})
 	assert.NotContains(t, text.String(), "cannot reach", "the command says it already")
 	assert.Equal(t, 1, bytes.Count(text.Bytes(), []byte("zone a is cut off")), text.String())
 	assert.Contains(t, text.String(), "  NAME     STATUS\n", "a table keeps its columns")
 	assert.Contains(t, text.String(), "2:30  nodes     zone a is in FullDisruption")
 }
 
-func TestHintAsksForWhatHasACause(t *testing.T) {
-	hints := Hints(actsRun())
+func TestWhyHintPicksEventWithCause(t *testing.T) {
+	hints := Hints(newFaultRun())
 	require.Len(t, hints, 1)
 	assert.Equal(t, "ksim why acts controller/node-lifecycle-controller", hints[0].Command)
 }
 
-func TestEvictionByTimeoutSpeaksOfNoTaint(t *testing.T) {
-	run := actsRun()
+func TestTimeoutEvictionDoesNotMentionTaint(t *testing.T) {
+	run := newFaultRun()
 	run.Trace = append(run.Trace, sim.Event{Seq: sim.EventID(len(run.Trace) + 1), T: sim.Time(170 * time.Second),
 		Level: sim.Story, Reason: "NodeControllerEviction", Object: "pod/default/p", Related: "node/worker-1", Cause: 2,
 		Since: 1, Wait: 5 * time.Minute, Setting: "pod-eviction-timeout", Component: "kube-controller-manager"})
 	var text bytes.Buffer
-	Text(&text, run, Style{Width: 120})
+	WriteText(&text, run, Style{Width: 120})
 	assert.Contains(t, text.String(), "no heartbeat had come from the node for 300 s (pod-eviction-timeout)")
 	assert.NotContains(t, text.String(), "tolerated")
 }
 
-func TestWhatAStepDidIsToldWithItAndNotWithTheNextAtTheSameTime(t *testing.T) {
-	run := &Run{Name: "acts", Seed: 1, Duration: time.Minute, Passed: true, Steps: []runner.StepResult{
+func TestFaultIsAttributedToItsOwnStep(t *testing.T) {
+	run := &RunRecord{Name: "acts", Seed: 1, Duration: time.Minute, Passed: true, Steps: []runner.StepResult{
 		{Name: "crash", Command: "fault crash role/worker", T: time.Second, Event: 1},
 		{Name: "look", Command: "kubectl get nodes", T: time.Second, Event: 3}}}
 	for i, e := range []sim.Event{
@@ -79,15 +79,15 @@ func TestWhatAStepDidIsToldWithItAndNotWithTheNextAtTheSameTime(t *testing.T) {
 		e.Seq, e.T, e.Level = sim.EventID(i+1), sim.Time(time.Second), sim.Fault
 		run.Trace = append(run.Trace, e)
 	}
-	scenes := Tell(run)
+	scenes := BuildScenes(run)
 	require.Len(t, scenes, 2)
-	assert.Equal(t, []Line{{Act, "worker-1 loses power"}}, scenes[0].Lines)
+	assert.Equal(t, []Line{{ToneAction, "worker-1 loses power"}}, scenes[0].Lines)
 	assert.Empty(t, scenes[1].Lines)
 }
 
 // If a script sleeps between faults, each fault is reported at its own time.
-func TestAFaultLaterInAStepIsAnActOfItsOwn(t *testing.T) {
-	run := &Run{Name: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true, Steps: []runner.StepResult{
+func TestDelayedFaultGetsItsOwnScene(t *testing.T) {
+	run := &RunRecord{Name: "acts", Seed: 1, Duration: 3 * time.Minute, Passed: true, Steps: []runner.StepResult{
 		{Name: "power cuts", Command: "fault crash zone/a; sleep 1m; fault crash zone/b; sleep 1m", T: time.Second,
 			Event: 1}}}
 	for i, e := range []sim.Event{
@@ -103,14 +103,14 @@ func TestAFaultLaterInAStepIsAnActOfItsOwn(t *testing.T) {
 		run.Trace = append(run.Trace, e)
 	}
 	var text bytes.Buffer
-	Text(&text, run, Style{Width: 100})
+	WriteText(&text, run, Style{Width: 100})
 	assert.Contains(t, text.String(), "cp-1 loses power\n")
 	assert.Contains(t, text.String(), "▶ 1:01  fault crash zone/b\n        cp-2 and cp-3 lose power\n")
 	assert.NotContains(t, text.String(), "▶ 1:01  sleep")
 }
 
-func TestWhatHappensToManyNodesAlikeIsToldOnce(t *testing.T) {
-	run := &Run{Name: "zone", Seed: 1, Duration: 3 * time.Minute, Passed: true,
+func TestSimilarNodeEventsAreCollapsed(t *testing.T) {
+	run := &RunRecord{Name: "zone", Seed: 1, Duration: 3 * time.Minute, Passed: true,
 		Steps: []runner.StepResult{{Name: "crash", Command: "fault crash zone/a", T: time.Second, Event: 1}}}
 	add := func(at time.Duration, e sim.Event) {
 		e.Seq, e.T = sim.EventID(len(run.Trace)+1), sim.Time(at)
@@ -132,7 +132,7 @@ func TestWhatHappensToManyNodesAlikeIsToldOnce(t *testing.T) {
 			Object: fmt.Sprintf("node/worker-%d", i+1)})
 	}
 	var text bytes.Buffer
-	Text(&text, run, Style{Width: 100})
+	WriteText(&text, run, Style{Width: 100})
 	assert.Contains(t, text.String(), "worker-1..12 lose power\n")
 	assert.Contains(t, text.String(), "1:00  12 nodes  NotReady", "at about the same time")
 	assert.Contains(t, text.String(), "1:40  worker-1  Ready\n")
@@ -141,19 +141,19 @@ func TestWhatHappensToManyNodesAlikeIsToldOnce(t *testing.T) {
 }
 
 // A step that waited for a condition starts at the same instant as the condition's event, and its time is rounded.
-func TestStepStandsBelowWhatItWaitedFor(t *testing.T) {
+func TestStepIsListedAfterItsTrigger(t *testing.T) {
 	for _, rest := range []time.Duration{100, 900} { // nanosecond offsets that round down and up
 		at := time.Minute + rest
-		run := &Run{Name: "when", Duration: 2 * time.Minute, Passed: true,
+		run := &RunRecord{Name: "when", Duration: 2 * time.Minute, Passed: true,
 			Steps: []runner.StepResult{{Name: "scale", Command: "kubectl scale", T: at.Round(time.Microsecond), Event: 2}},
 			Trace: []sim.Event{
 				{Seq: 1, T: sim.Time(at), Level: sim.Story, Reason: "LeaderElection", Object: "lease/kube-system/kube-scheduler",
 					Message: "cp-1 became leader"},
 				{Seq: 2, T: sim.Time(at), Cause: 1, Level: sim.Fault, Reason: "Step", Object: "step/scale"},
 				{Seq: 3, T: sim.Time(at), Cause: 2, Level: sim.Story, Reason: "ScalingReplicaSet", Object: "deployment/default/web",
-					Related: "replicaset/default/web-7c9d", Details: sim.Details{Of: 1, Count: 3}}}}
+					Related: "replicaset/default/web-7c9d", Details: sim.Details{Total: 1, Count: 3}}}}
 		var told []string
-		for _, s := range Tell(run) {
+		for _, s := range BuildScenes(run) {
 			if s.Act {
 				told = append(told, s.Step.Command)
 				continue
@@ -164,11 +164,11 @@ func TestStepStandsBelowWhatItWaitedFor(t *testing.T) {
 	}
 }
 
-func TestWhenAPendingPodGetsItsNodeIsToldThen(t *testing.T) {
+func TestLateSchedulingIsReportedWhenItHappens(t *testing.T) {
 	at := func(s int) sim.Time { return sim.Time(time.Duration(s) * time.Second) }
 	pod := &PodLife{Name: "pod/default/web-7c9d-new", Owner: "replicaset/default/web-7c9d",
-		Workload: "web", Node: "worker-1", Created: at(60), Scheduled: at(500), Ready: at(501), Marked: never, Gone: never}
-	run := &Run{Duration: 10 * time.Minute, Pods: []*PodLife{pod}}
+		Workload: "web", Node: "worker-1", CreatedAt: at(60), ScheduledAt: at(500), ReadyAt: at(501), Marked: neverHappened, Gone: neverHappened}
+	run := &RunRecord{Duration: 10 * time.Minute, Pods: []*PodLife{pod}}
 	add := func(s int, reason, object, related, message string) {
 		run.Trace = append(run.Trace, sim.Event{T: at(s), Seq: sim.EventID(len(run.Trace) + 1), Level: sim.Story,
 			Reason: reason, Object: object, Related: related, Message: message})
@@ -180,33 +180,33 @@ func TestWhenAPendingPodGetsItsNodeIsToldThen(t *testing.T) {
 	add(500, "Scheduled", pod.Name, "node/worker-1", "")
 	var told []string
 	var tones []Tone
-	for _, s := range Tell(run) {
+	for _, s := range BuildScenes(run) {
 		for _, line := range s.Lines {
-			told, tones = append(told, Clock(s.T)+" "+line.Text), append(tones, line.Tone)
+			told, tones = append(told, FormatClock(s.T)+" "+line.Text), append(tones, line.Tone)
 		}
 	}
-	assert.Equal(t, []Tone{Loss, Plain}, tones)
+	assert.Equal(t, []Tone{ToneFailure, TonePlain}, tones)
 	assert.Equal(t, []string{"1:00 web-7c9d-new is created, and is Pending: 0/3 nodes are available: 3 Insufficient cpu",
 		"8:20 web-7c9d-new: assigned to worker-1"}, told)
 }
 
 // kubeadm runs a health check Job before an upgrade. The timeline mentions that Job only if it fails.
-func TestHealthCheckOfAnUpgradeIsToldOnlyIfItFails(t *testing.T) {
+func TestUpgradeHealthCheckIsReportedOnlyOnFailure(t *testing.T) {
 	const job, pod = "job/kube-system/upgrade-health-check-17", "pod/kube-system/upgrade-health-check-17-abcde"
-	run := &Run{Name: "upgrade", Duration: time.Minute, Passed: true, Trace: []sim.Event{
+	run := &RunRecord{Name: "upgrade", Duration: time.Minute, Passed: true, Trace: []sim.Event{
 		{Seq: 1, T: 1, Cause: 9, Level: sim.Story, Reason: "SuccessfulCreate", Object: job, Related: pod},
 		{Seq: 2, T: 2, Cause: 9, Level: sim.Story, Reason: "Completed", Object: job, Message: "Job completed"}}}
-	assert.Empty(t, Tell(run))
+	assert.Empty(t, BuildScenes(run))
 	assert.Empty(t, Hints(run))
 
 	run.Trace = append(run.Trace, sim.Event{Seq: 3, T: 3, Level: sim.Story, Reason: "FailedScheduling", Object: pod,
 		Message: "0/1 nodes are available"})
-	assert.Len(t, Tell(run), 1)
+	assert.Len(t, BuildScenes(run), 1)
 }
 
 // An etcd member's restart during a kubeadm upgrade is not reported, but a later unexpected stop is.
-func TestAnUpgradeIsToldInOneSentence(t *testing.T) {
-	run := &Run{Duration: 10 * time.Minute}
+func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
+	run := &RunRecord{Duration: 10 * time.Minute}
 	add := func(s int, e sim.Event) {
 		e.T, e.Seq = sim.Time(time.Duration(s)*time.Second), sim.EventID(len(run.Trace)+1)
 		e.Level, e.Machine = sim.Story, "cp-1"
@@ -223,9 +223,9 @@ func TestAnUpgradeIsToldInOneSentence(t *testing.T) {
 	replaces(130, "kube-scheduler")
 	add(400, sim.Event{Reason: "MemberStopped", Object: "etcdmember/cp-1"})
 	var told []string
-	for _, s := range Tell(run) {
+	for _, s := range BuildScenes(run) {
 		for _, line := range s.Lines {
-			told = append(told, Clock(s.T)+" "+s.Who+" "+line.Text)
+			told = append(told, FormatClock(s.T)+" "+s.Who+" "+line.Text)
 		}
 	}
 	assert.Equal(t, []string{"1:00 cp-1 kubeadm replaces its etcd, then its API server (1:50) and scheduler (2:10)",

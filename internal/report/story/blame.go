@@ -35,29 +35,29 @@ type symptom struct {
 //  2. the trace leads from the symptom's event to a fault that is still active;
 //  3. the trace leads to no fault, and the machine has exactly one earlier fault that is a plausible cause;
 //  4. a fault halts the whole machine.
-func (d *diagnosis) blame(s symptom) *Trouble {
+func (d *diagnosis) blame(s symptom) *Problem {
 	current := d.currentFaults(s.machine)
 	stopsProgram := func(f hardware.Fault) bool {
 		return (f.Kind == hardware.FaultServiceStopped || f.Kind == hardware.FaultProcessPaused) && f.Process == s.program
 	}
-	if cause := d.troubleFor(s.machine, only(current, stopsProgram)); cause != nil {
+	if cause := d.problemFor(s.machine, filter(current, stopsProgram)); cause != nil {
 		return cause
 	}
 
-	var cause *Trouble
+	var cause *Problem
 	if origin, known := d.origin(s.event); known && isFault(&origin) {
 		cause = d.injectedBy(&origin)
 	} else if s.plausible != nil {
 		earlier := d.At(FaultChange, s.machine, s.since).Faults
-		candidates := only(current, func(f hardware.Fault) bool { return earlier.Includes(f) && s.plausible(f) })
+		candidates := filter(current, func(f hardware.Fault) bool { return earlier.Includes(f) && s.plausible(f) })
 		if len(candidates) == 1 {
-			cause = d.troubleFor(s.machine, candidates)
+			cause = d.problemFor(s.machine, candidates)
 		}
 	}
 	if cause != nil {
 		return cause
 	}
-	return d.troubleFor(s.machine, only(current, haltsMachine))
+	return d.problemFor(s.machine, filter(current, haltsMachine))
 }
 
 // haltsMachine reports whether a fault keeps everything on a machine from working.
@@ -75,7 +75,7 @@ func ofKind(kinds ...hardware.FaultKind) func(hardware.Fault) bool {
 }
 
 // allOrNone returns the causes of several symptoms, or nil if the cause of any of them is unknown.
-func allOrNone(causes []*Trouble) []*Trouble {
+func allOrNone(causes []*Problem) []*Problem {
 	if slices.Contains(causes, nil) {
 		return nil
 	}
@@ -83,7 +83,7 @@ func allOrNone(causes []*Trouble) []*Trouble {
 }
 
 // findFault returns the first diagnosed fault on a machine that matches, or nil.
-func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool) *Trouble {
+func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool) *Problem {
 	for _, t := range d.faults {
 		if slices.Contains(t.Hosts, machine) && matches(t.Fault) {
 			return t
@@ -93,14 +93,14 @@ func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool)
 }
 
 // problemFor returns the first Problem that reports one of the given faults of a machine, or nil.
-func (d *diagnosis) troubleFor(machine string, faults []hardware.Fault) *Trouble {
+func (d *diagnosis) problemFor(machine string, faults []hardware.Fault) *Problem {
 	return d.findFault(machine, func(reported hardware.Fault) bool {
 		return slices.ContainsFunc(faults, func(f hardware.Fault) bool { return sharedForm(f).Equal(reported) })
 	})
 }
 
 // injectedBy returns the fault that an event injected, or nil if it injected none or the fault has ended.
-func (d *diagnosis) injectedBy(e *sim.Event) *Trouble {
+func (d *diagnosis) injectedBy(e *sim.Event) *Problem {
 	machine := strings.Split(e.Object+"/", "/")[1] // e.Object has the form machine/cp-1 or process/cp-1/etcd
 	return d.findFault(machine, func(f hardware.Fault) bool {
 		if f.Kind == hardware.FaultEtcdFailing { // The member was killed and has not come back.
@@ -116,15 +116,15 @@ func (d *diagnosis) origin(id sim.EventID) (origin sim.Event, known bool) {
 	if !d.findCauses {
 		return sim.Event{}, false
 	}
-	return Origin(d.run.Log, id)
+	return RootCause(d.run.Log, id)
 }
 
 // describeTrigger describes a root-cause event by its command line, or else by its message.
-func trigger(origin *sim.Event) string { return cmp.Or(FirstLine(origin.Name), origin.Message) }
+func describeTrigger(origin *sim.Event) string { return cmp.Or(FirstLine(origin.Name), origin.Message) }
 
-// latest returns the last event about an object that has one of the given reasons and is not after until, or nil.
-func (d *diagnosis) latest(object string, until sim.Time, reasons ...string) *sim.Event {
-	for _, e := range slices.Backward(d.about[object]) {
+// latestEvent returns the last event about an object that has one of the given reasons and is not after until, or nil.
+func (d *diagnosis) latestEvent(object string, until sim.Time, reasons ...string) *sim.Event {
+	for _, e := range slices.Backward(d.eventsByObject[object]) {
 		if e.T <= until && slices.Contains(reasons, e.Reason) {
 			return e
 		}
@@ -140,7 +140,7 @@ func (d *diagnosis) affectsEtcdLink(f hardware.Fault) bool {
 }
 
 // blameMember returns the fault that keeps an etcd member from working, or nil.
-func (d *diagnosis) blameMember(m *truth.Member) *Trouble {
+func (d *diagnosis) blameMember(m *truth.Member) *Problem {
 	s := symptom{machine: m.Machine, program: "etcd", since: d.now}
 	if m.Up {
 		isCut := ofKind(hardware.FaultPartitioned, hardware.FaultInboundCut, hardware.FaultOutboundCut)
@@ -148,7 +148,7 @@ func (d *diagnosis) blameMember(m *truth.Member) *Trouble {
 		return d.blame(s)
 	}
 	s.plausible = ofKind(hardware.FaultShuttingDown)
-	last := d.latest("etcdmember/"+m.Name, d.now, "MemberReady", "MemberStopping", "MemberFailed", "MemberPanicked")
+	last := d.latestEvent("etcdmember/"+m.Name, d.now, "MemberReady", "MemberStopping", "MemberFailed", "MemberPanicked")
 	if last != nil && last.Reason != "MemberReady" {
 		s.since = last.T
 		s.event = last.Seq
@@ -157,22 +157,22 @@ func (d *diagnosis) blameMember(m *truth.Member) *Trouble {
 }
 
 // blameAPIServers returns the faults that keep the API servers on the given machines from being ready.
-func (d *diagnosis) blameAPIServers(machines []string) []*Trouble {
-	var causes []*Trouble
+func (d *diagnosis) blameAPIServers(machines []string) []*Problem {
+	var causes []*Problem
 	for _, machine := range machines {
 		causes = append(causes, d.blameAPIServer(machine))
 	}
 	return allOrNone(causes)
 }
 
-func (d *diagnosis) blameAPIServer(machine string) *Trouble {
-	s := symptom{machine: machine, program: "kube-apiserver", since: d.At(APIServerChange, machine, never).T}
+func (d *diagnosis) blameAPIServer(machine string) *Problem {
+	s := symptom{machine: machine, program: "kube-apiserver", since: d.At(APIServerChange, machine, neverHappened).T}
 	killed := d.lastLogged(s.since, func(e *sim.Event) bool {
 		return e.Reason == "Killing" && e.Object == "pod/kube-system/kube-apiserver-"+machine ||
 			e.Reason == "ProcessKilled" && e.Object == "process/"+machine+"/kube-apiserver" ||
 			e.Reason == "DiskLost" && e.Object == "machine/"+machine
 	})
-	if killed != nil && s.since.Sub(killed.T) < sameAct {
+	if killed != nil && s.since.Sub(killed.T) < sameActionWindow {
 		s.event = killed.Seq
 		s.plausible = ofKind(hardware.FaultShuttingDown)
 		return d.blame(s)
@@ -194,12 +194,12 @@ func (d *diagnosis) blameAPIServer(machine string) *Trouble {
 }
 
 // blameRequests returns the faults behind the most recent failed requests of an outage.
-func (d *diagnosis) blameRequests(outage *runner.Spell) []*Trouble {
+func (d *diagnosis) blameRequests(outage *runner.Outage) []*Problem {
 	// A heuristic: in this time, each of a few backends gets some of the requests.
 	const window = 10 * time.Second
-	var causes []*Trouble
+	var causes []*Problem
 	for at := max(d.run.Duration-window, outage.From); at < d.run.Duration+time.Second; at += time.Second {
-		if origin, known := d.origin(outage.Cause(at)); known && isFault(&origin) {
+		if origin, known := d.origin(outage.CauseAt(at)); known && isFault(&origin) {
 			causes = append(causes, d.injectedBy(&origin))
 		}
 	}
@@ -208,8 +208,8 @@ func (d *diagnosis) blameRequests(outage *runner.Spell) []*Trouble {
 
 // notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
-	current := d.At(NodeChange, node, never)
-	e := d.latest("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later status updates may never reach the API server.
+	current := d.At(NodeChange, node, neverHappened)
+	e := d.latestEvent("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later status updates may never reach the API server.
 	if e == nil || current.State == NodeReady {
 		return 0
 	}
@@ -217,7 +217,7 @@ func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 }
 
 // blameNode returns the fault that has kept a node, or a pod on it, from working since the given time, or nil.
-func (d *diagnosis) blameNode(node string, since sim.Time) *Trouble {
+func (d *diagnosis) blameNode(node string, since sim.Time) *Problem {
 	return d.blame(symptom{machine: node, since: since, event: d.notReadyEvent(node), plausible: canBreakNode})
 }
 
@@ -232,15 +232,15 @@ func canBreakNode(f hardware.Fault) bool {
 }
 
 // blamePods returns the faults that keep pods from working, or from terminating.
-func (d *diagnosis) blamePods(pods []*PodLife) []*Trouble {
+func (d *diagnosis) blamePods(pods []*PodLife) []*Problem {
 	type failure struct {
 		node  string
 		since sim.Time
 	}
 	seen := map[failure]bool{} // The pods of a node usually fail together.
-	var causes []*Trouble
+	var causes []*Problem
 	for _, p := range pods {
-		f := failure{p.Node, p.last().T}
+		f := failure{p.Node, p.lastStatus().T}
 		if !seen[f] {
 			seen[f] = true
 			causes = append(causes, d.blameNode(f.node, f.since))
@@ -266,12 +266,12 @@ func (d *diagnosis) scaledToZero(service string) bool {
 	}
 	selector := labels.SelectorFromSet(s.Spec.Selector)
 	return !slices.ContainsFunc(d.run.Pods, func(p *PodLife) bool {
-		wants := func(w Workload) bool { return p.of(&w) && w.Wanted > 0 }
-		wanted := p.bare() || p.There() && !p.Left() || slices.ContainsFunc(d.run.After.Workloads, wants)
-		if !wanted || namespace(p.Name) != in {
+		wants := func(w Workload) bool { return p.belongsTo(&w) && w.Wanted > 0 }
+		wanted := p.isBare() || p.There() && !p.IsRetired() || slices.ContainsFunc(d.run.After.Workloads, wants)
+		if !wanted || objectNamespace(p.Name) != in {
 			return false
 		}
-		pod := d.run.History.Object(api.Pods, in, short(p.Name), max(p.Created, d.run.Start))
+		pod := d.run.History.Object(api.Pods, in, baseName(p.Name), max(p.CreatedAt, d.run.Start))
 		return pod != nil && selector.Matches(labels.Set(pod.GetLabels()))
 	})
 }

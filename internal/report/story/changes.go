@@ -45,7 +45,7 @@ const (
 )
 
 // HiddenLeader replaces the name of a leader in a drill, where the learner has to find it out.
-const Unknown = "?"
+const HiddenLeader = "?"
 
 // Change records that a property of the cluster's true state got a new value. Kind determines which field holds it.
 type Change struct {

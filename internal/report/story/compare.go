@@ -14,20 +14,20 @@ import (
 
 // Comparison describes the similarities and differences between two attempts in a session.
 type Comparison struct {
-	A, B     *Run
-	Outcomes []Compared
-	Story    []Pair
+	A, B     *RunRecord
+	Outcomes []MetricPair
+	Story    []ScenePair
 }
 
 // MetricPair holds the values of one metric in both runs.
-type Compared struct {
+type MetricPair struct {
 	Name string
 	Unit string
 	A, B Amount
 }
 
 // ScenePair is a timeline entry matched across two runs. A or B is nil if only the other run has the entry.
-type Pair struct {
+type ScenePair struct {
 	A, B     *Scene
 	T        time.Duration // the earlier of the two entries' times
 	Act      bool          // the entry is a scenario step or user command
@@ -36,28 +36,28 @@ type Pair struct {
 }
 
 // Compare finds what differs between two runs of one scenario.
-func Compare(a, b *Run) *Comparison {
+func Compare(a, b *RunRecord) *Comparison {
 	c := &Comparison{A: a, B: b}
-	inA, inB := measure(a), measure(b)
-	for _, figure := range comparableFigures(inB, inA) {
+	inA, inB := measureRun(a), measureRun(b)
+	for _, figure := range comparableMetrics(inB, inA) {
 		absent := &Outcome{Amount: Amount{None: didNotHappen}} // used for a metric that one run lacks, such as that of a workload only the other run has
-		ofA, ofB := cmp.Or(findFigure(inA, figure.id()), absent), cmp.Or(findFigure(inB, figure.id()), absent)
-		if !ofA.trivial() || !ofB.trivial() {
-			c.Outcomes = append(c.Outcomes, Compared{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
+		ofA, ofB := cmp.Or(findMetric(inA, figure.id()), absent), cmp.Or(findMetric(inB, figure.id()), absent)
+		if !ofA.isTrivial() || !ofB.isTrivial() {
+			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
 		}
 	}
-	c.pair(Tell(a), Tell(b))
+	c.matchScenes(BuildScenes(a), BuildScenes(b))
 	return c
 }
 
-// FirstDifference returns the first timeline entry in which the runs differ, or nil.
-func (c *Comparison) First() *Pair {
-	return first(c.Story, func(p *Pair) bool { return p.Differs != "" })
+// First returns the first timeline entry in which the runs differ, or nil.
+func (c *Comparison) First() *ScenePair {
+	return findFirst(c.Story, func(p *ScenePair) bool { return p.Differs != "" })
 }
 
 // Differs reports whether the two values differ by more than random variation.
-func (c *Compared) Differs() bool {
-	apart, least := math.Abs(c.A.Value-c.B.Value), noticeable.Seconds()
+func (c *MetricPair) Differs() bool {
+	apart, least := math.Abs(c.A.Value-c.B.Value), timingTolerance.Seconds()
 	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
 	}
@@ -66,37 +66,37 @@ func (c *Compared) Differs() bool {
 
 // timingTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
 // seconds apart, which alone causes that much jitter.
-const noticeable = 10 * time.Second
+const timingTolerance = 10 * time.Second
 
 // matchScenes pairs up the equivalent entries of two timelines. The nth entry with a given key in one is matched with
 // the nth in the other.
-func (c *Comparison) pair(a, b []Scene) {
-	a, b = apart(a), apart(b)
+func (c *Comparison) matchScenes(a, b []Scene) {
+	a, b = splitByProbe(a), splitByProbe(b)
 	left := map[string][]*Scene{}
-	for s := range each(b) {
-		left[s.about()] = append(left[s.about()], s)
+	for s := range pointersTo(b) {
+		left[s.matchKey()] = append(left[s.matchKey()], s)
 	}
-	for s := range each(a) {
-		if same := left[s.about()]; len(same) > 0 {
+	for s := range pointersTo(a) {
+		if same := left[s.matchKey()]; len(same) > 0 {
 			c.Story = append(c.Story, pairOf(s, same[0]))
-			left[s.about()] = same[1:]
-		} else if !s.within(b) {
+			left[s.matchKey()] = same[1:]
+		} else if !s.isCoveredBy(b) {
 			c.Story = append(c.Story, pairOf(s, nil))
 		}
 	}
-	for s := range each(b) {
-		if slices.Contains(left[s.about()], s) && !s.within(a) {
+	for s := range pointersTo(b) {
+		if slices.Contains(left[s.matchKey()], s) && !s.isCoveredBy(a) {
 			c.Story = append(c.Story, pairOf(nil, s))
 		}
 	}
-	slices.SortStableFunc(c.Story, func(p, q Pair) int {
-		return cmp.Or(cmp.Compare(p.T/time.Second, q.T/time.Second), actsFirst(p.Act, q.Act), cmp.Compare(p.T, q.T))
+	slices.SortStableFunc(c.Story, func(p, q ScenePair) int {
+		return cmp.Or(cmp.Compare(p.T/time.Second, q.T/time.Second), actionsFirst(p.Act, q.Act), cmp.Compare(p.T, q.T))
 	})
 }
 
-func pairOf(a, b *Scene) Pair {
+func pairOf(a, b *Scene) ScenePair {
 	s := cmp.Or(a, b)
-	p := Pair{A: a, B: b, T: min(s.T, cmp.Or(b, a).T), Act: s.Act}
+	p := ScenePair{A: a, B: b, T: min(s.T, cmp.Or(b, a).T), Act: s.Act}
 	if s.Act {
 		p.Headline = HeadlineOf(s.Step)
 	} else {
@@ -108,11 +108,11 @@ func pairOf(a, b *Scene) Pair {
 
 // splitByProbe splits entries that cover several probes into one entry per probe, because the probes may behave
 // differently in the other run.
-func apart(scenes []Scene) []Scene {
+func splitByProbe(scenes []Scene) []Scene {
 	var all []Scene
 	for _, s := range scenes {
-		who := s.all()
-		if s.topic != &traffic {
+		who := s.subjects()
+		if s.topic != &trafficTopic {
 			who = []string{s.Who}
 		}
 		for _, s.Who = range who {
@@ -124,30 +124,30 @@ func apart(scenes []Scene) []Scene {
 
 // isCoveredBy reports whether every event of the scene also appears, at about the same time, in some entry of another
 // timeline.
-func (s *Scene) within(story []Scene) bool {
+func (s *Scene) isCoveredBy(story []Scene) bool {
 	missing := func(e *sim.Event) bool {
-		return first(story, func(o *Scene) bool { return o.find(e.Reason) != nil && (o.T-s.T).Abs() <= noticeable }) == nil
+		return findFirst(story, func(o *Scene) bool { return o.findEvent(e.Reason) != nil && (o.T-s.T).Abs() <= timingTolerance }) == nil
 	}
 	return len(s.events) > 0 && !s.Act && !slices.ContainsFunc(s.events, missing)
 }
 
 // matchKey returns a key for the scene's subject that does not depend on the seed.
-func (s *Scene) about() string {
+func (s *Scene) matchKey() string {
 	switch {
 	case s.Act:
 		return "act " + cmp.Or(s.Step.Name, s.Step.Command)
 	case s.events == nil:
 		return fmt.Sprint(s.topic.name, s.Who, s.Lines[0].Tone)
-	case s.topic == &leadership: // which instance becomes leader is random
+	case s.topic == &leadershipTopic: // which instance becomes leader is random
 		return "leadership " + s.events[0].Object + " " + s.events[0].How
-	case s.topic == &etcdGroup, s.topic == &plain:
+	case s.topic == &etcdTopic, s.topic == &defaultTopic:
 		return s.topic.name + " " + s.events[0].Reason
 	}
 	return s.topic.name + " " + s.Who
 }
 
 // difference describes how the runs differ in this entry, or returns "" if only by random variation.
-func (p *Pair) difference() string {
+func (p *ScenePair) difference() string {
 	switch {
 	case p.B == nil:
 		return "only in A"
@@ -160,52 +160,52 @@ func (p *Pair) difference() string {
 		if i < 0 || isRate(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
 			continue
 		}
-		text := fmt.Sprintf("%s is %s in A, %s in B", e.Setting, Span(e.Wait), Span(p.B.events[i].Wait))
+		text := fmt.Sprintf("%s is %s in A, %s in B", e.Setting, FormatDuration(e.Wait), FormatDuration(p.B.events[i].Wait))
 		if !slices.Contains(said, text) {
 			said = append(said, text)
 		}
 	}
-	if d := p.B.T - p.A.T; d.Abs() > noticeable {
+	if d := p.B.T - p.A.T; d.Abs() > timingTolerance {
 		when := map[bool]string{true: " later in B", false: " earlier in B"}
-		said = append(said, Span(d.Abs().Round(time.Second))+when[d > 0])
+		said = append(said, FormatDuration(d.Abs().Round(time.Second))+when[d > 0])
 	}
 	return strings.Join(said, "; ")
 }
 
 // PodCount holds the numbers of pods from time T on.
-type Tally struct {
-	T                   sim.Time
-	There, Ready, Alive int // pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
+type PodCount struct {
+	T                     sim.Time
+	There, Ready, Serving int // pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
 }
 
 // PodCounts returns the counts of the given pods at every time they may have changed, oldest first.
-func (s *States) Tallies(pods []*PodLife) []Tally {
-	changes := map[sim.Time]Tally{}
+func (s *States) PodCounts(pods []*PodLife) []PodCount {
+	changes := map[sim.Time]PodCount{}
 	for _, p := range pods {
-		moments := append([]sim.Time{p.Created, p.Marked, p.Gone, p.Ended}, s.started(p.Name)...)
+		moments := append([]sim.Time{p.CreatedAt, p.Marked, p.Gone, p.TerminatedAt}, s.containerStartTimes(p.Name)...)
 		for _, m := range p.States {
 			moments = append(moments, m.T)
 		}
-		for _, c := range s.of[property{PowerChange, p.Node}] {
+		for _, c := range s.changesByProperty[property{PowerChange, p.Node}] {
 			moments = append(moments, c.T)
 		}
 		slices.Sort(moments)
-		var was Tally
+		var was PodCount
 		for _, t := range slices.Compact(moments) {
-			if t < p.Created || t > s.run.Start.Add(s.run.Duration) {
+			if t < p.CreatedAt || t > s.run.Start.Add(s.run.Duration) {
 				continue
 			}
-			is := Tally{}
-			if t < min(p.Marked, p.Gone) && (p.Ended == 0 || t < p.Ended) {
+			is := PodCount{}
+			if t < min(p.Marked, p.Gone) && (p.TerminatedAt == 0 || t < p.TerminatedAt) {
 				one := map[bool]int{true: 1}
-				is = Tally{There: 1, Ready: one[p.readyAt(t)], Alive: one[s.alive(p, t)]}
+				is = PodCount{There: 1, Ready: one[p.readyAt(t)], Serving: one[s.isServing(p, t)]}
 			}
 			changes[t] = changes[t].plus(is, 1).plus(was, -1)
 			was = is
 		}
 	}
-	var all []Tally
-	sum := Tally{}
+	var all []PodCount
+	sum := PodCount{}
 	for _, t := range slices.Sorted(maps.Keys(changes)) { // any order: the keys are sorted
 		sum = sum.plus(changes[t], 1)
 		sum.T = t
@@ -215,15 +215,17 @@ func (s *States) Tallies(pods []*PodLife) []Tally {
 }
 
 func (p *PodLife) readyAt(t sim.Time) bool {
-	states := upTo(p.States, func(m PodMoment) bool { return m.T > t })
+	states := takeUntil(p.States, func(m PodStatusChange) bool { return m.T > t })
 	return len(states) > 0 && states[len(states)-1].Ready
 }
 
 // isServing reports whether a pod is ready at time t and its containers are actually running.
-func (s *States) alive(p *PodLife, t sim.Time) bool { return p.readyAt(t) && s.Back(p.Name, p.Node, t) }
+func (s *States) isServing(p *PodLife, t sim.Time) bool {
+	return p.readyAt(t) && s.ContainersRunning(p.Name, p.Node, t)
+}
 
-func (t Tally) plus(o Tally, times int) Tally {
-	return Tally{t.T, t.There + times*o.There, t.Ready + times*o.Ready, t.Alive + times*o.Alive}
+func (t PodCount) plus(o PodCount, times int) PodCount {
+	return PodCount{t.T, t.There + times*o.There, t.Ready + times*o.Ready, t.Serving + times*o.Serving}
 }
 
 // Recovery holds the times from which a run stayed healthy until its end. A time is Never if the run did not recover.
@@ -232,25 +234,25 @@ type Recovery struct {
 	Applications time.Duration // since when every workload has all its pods, ignoring immediate replacements
 	Cluster      time.Duration // since when the rest of the cluster is healthy too
 	All          time.Duration // since when, in addition, no pods are created or deleted
-	Left         []*Trouble    // the problems that remain at the end of the run
+	Unresolved   []*Problem    // the problems that remain at the end of the run
 }
 
 // replacementGrace is how long a workload may be short of a pod without counting as degraded. A heuristic: a pod starts
 // faster than this.
-const replacing = 5 * time.Second
+const replacementGrace = 5 * time.Second
 
 // MeasureRecovery returns the times at which a run recovered.
-func Recovered(run *Run) *Recovery {
-	effects, faults := Troubles(run, run, false)
-	r := &Recovery{Left: append(faults, effects...)}
+func MeasureRecovery(run *RunRecord) *Recovery {
+	effects, faults := Diagnose(run, run, false)
+	r := &Recovery{Unresolved: append(faults, effects...)}
 	for _, t := range run.Traffic {
-		for _, s := range t.Spells {
-			r.Users = max(r.Users, s.To, map[bool]time.Duration{true: Never}[s.Open])
+		for _, s := range t.Outages {
+			r.Users = max(r.Users, s.To, map[bool]time.Duration{true: Never}[s.Ongoing])
 		}
 	}
-	for w := range each(run.After.Workloads) {
+	for w := range pointersTo(run.After.Workloads) {
 		for _, p := range run.States().shortages(w) {
-			if p.To-p.From > replacing {
+			if p.To-p.From > replacementGrace {
 				r.Applications = max(r.Applications, p.To)
 			}
 		}
@@ -258,8 +260,8 @@ func Recovered(run *Run) *Recovery {
 	for _, c := range run.Changes {
 		r.Cluster = max(r.Cluster, c.T.Sub(run.Start))
 	}
-	for _, t := range r.Left {
-		if r.Cluster = Never; t.Rank == Applications {
+	for _, t := range r.Unresolved {
+		if r.Cluster = Never; t.Rank == RankApplications {
 			r.Applications = Never
 		}
 	}
@@ -267,11 +269,11 @@ func Recovered(run *Run) *Recovery {
 	r.All = r.Cluster
 	for _, p := range run.Pods {
 		switch {
-		case system(p):
-		case p.Leaving():
+		case isSystemPod(p):
+		case p.IsTerminating():
 			r.All = Never
 		case p.There():
-			r.All = max(r.All, p.last().T.Sub(run.Start))
+			r.All = max(r.All, p.lastStatus().T.Sub(run.Start))
 		default:
 			r.All = max(r.All, p.Gone.Sub(run.Start))
 		}
@@ -287,9 +289,9 @@ func (s *States) shortages(w *Workload) []Period {
 		return nil
 	}
 	all := []Period{{To: Never}}
-	for _, is := range s.Tallies(s.podsOf(w)) {
+	for _, is := range s.PodCounts(s.podsOf(w)) {
 		switch t, last := max(is.T.Sub(s.run.Start), 0), &all[len(all)-1]; {
-		case is.Alive >= w.Wanted:
+		case is.Serving >= w.Wanted:
 			last.To = min(last.To, t)
 		case t-last.To <= moment:
 			last.To = Never

@@ -14,14 +14,14 @@ import (
 
 // TestComparisonReportsRealDifferences compares a run with one that has a shorter grace period and whose machine stays
 // off. Random variation must not be reported as a difference.
-func TestComparisonTellsWhatDiffers(t *testing.T) {
-	a, b := nodeFailure(), nodeFailure()
+func TestComparisonReportsRealDifferences(t *testing.T) {
+	a, b := nodeFailureRun(), nodeFailureRun()
 	a.Source, b.Source = "the other try", "this try"
 	a.After = &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 4}}}
 	b.After = a.After
-	for _, run := range []*Run{a, b} {
+	for _, run := range []*RunRecord{a, b} {
 		for _, p := range run.Pods {
-			p.States = []PodMoment{{p.Created, "Running", true}}
+			p.States = []PodStatusChange{{p.CreatedAt, "Running", true}}
 		}
 		run.Pods = slices.DeleteFunc(run.Pods, func(p *PodLife) bool { // the fixture has no restart event for this pod
 			return p.Name == "pod/default/agent-k4f2z"
@@ -37,9 +37,9 @@ func TestComparisonTellsWhatDiffers(t *testing.T) {
 	}
 	c := Compare(a, b)
 	var out bytes.Buffer
-	CompareText(&out, c, Style{Width: 80})
-	golden(t, "compare.txt", out.Bytes())
+	WriteComparison(&out, c, Style{Width: 80})
+	assertGolden(t, "compare.txt", out.Bytes())
 	require.NotNil(t, c.First())
 	assert.Equal(t, "node-monitor-grace-period is 50\u00a0s in A, 40\u00a0s in B", c.First().Differs)
-	assert.Nil(t, Compare(a, nodeFailure()).First(), "a run does not differ from itself")
+	assert.Nil(t, Compare(a, nodeFailureRun()).First(), "a run does not differ from itself")
 }

@@ -38,10 +38,10 @@ type Difference struct {
 // Baseline runs a scenario without the settings that the user has changed, to compare both.
 type Baseline struct {
 	// RunAll runs each scenario with the seed at the same index.
-	Play func(all []*scenario.Scenario, seeds []uint64) ([]*Run, error)
+	RunAll func(all []*scenario.Scenario, seeds []uint64) ([]*RunRecord, error)
 	// SkipExtraSeeds compares only as many runs as the caller passed, without the extra seeds that separate real effects
 	// from random variation.
-	Hurried bool
+	SkipExtraSeeds bool
 }
 
 // Errors returned by Baseline.Compare when no baseline is available.
@@ -64,8 +64,8 @@ const (
 
 // Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
 // several runs it compares medians. The error is ErrInvalidUnchanged, ErrLargeUnchanged, or an error from RunAll.
-func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
-	original, err := s.Unchanged()
+func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Diff, error) {
+	original, err := s.WithoutOverrides()
 	if err != nil {
 		return nil, ErrInvalidUnchanged
 	}
@@ -80,20 +80,20 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 	for i := range max(asked, confirmingSeeds) {
 		seeds = append(seeds, changed[0].Seed+uint64(i))
 	}
-	unchanged, err := b.Play(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
+	unchanged, err := b.RunAll(slices.Repeat([]*scenario.Scenario{original}, asked), seeds[:asked])
 	if err != nil {
 		return nil, err
 	}
 	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
 	cheap := max(unchanged[0].Log.Len(), changed[0].Log.Len()) <= cheapRunEvents
-	if len(further) == 0 || b.Hurried || !cheap || len(diff.Differences) == 0 {
+	if len(further) == 0 || b.SkipExtraSeeds || !cheap || len(diff.Differences) == 0 {
 		return diff, nil
 	}
 
 	n := len(further)
 	both := slices.Concat(slices.Repeat([]*scenario.Scenario{original}, n), slices.Repeat([]*scenario.Scenario{s}, n))
-	more, err := b.Play(both, slices.Repeat(further, 2))
+	more, err := b.RunAll(both, slices.Repeat(further, 2))
 	if err != nil {
 		return nil, err
 	}
@@ -102,10 +102,10 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*Run) (*Diff, error) {
 
 // newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same nonzero
 // length. The reported values are medians of the first shown runs; the other runs only serve to confirm differences.
-func newDiff(unchanged, changed []*Run, shown int) *Diff {
-	before, now := figuresOf(unchanged), figuresOf(changed)
+func newDiff(unchanged, changed []*RunRecord, shown int) *Diff {
+	before, now := metricsOf(unchanged), metricsOf(changed)
 	diff := &Diff{Seeds: len(changed), Medians: shown, Differences: []Difference{}}
-	for _, figure := range comparableFigures(before[0], now[0]) {
+	for _, figure := range comparableMetrics(before[0], now[0]) {
 		was, is := amountsOf(before, &figure), amountsOf(now, &figure)
 		if len(was) == 0 || len(is) == 0 {
 			continue
@@ -113,8 +113,8 @@ func newDiff(unchanged, changed []*Run, shown int) *Diff {
 		d := Difference{Name: figure.Name, Unit: figure.Unit,
 			Before: medianOf(was[:min(shown, len(was))]), Now: medianOf(is[:min(shown, len(is))]),
 			beforeEnd: unchanged[0].Duration, nowEnd: changed[0].Duration}
-		if d.noticeable() {
-			d.Confirmed = len(was) > 1 && len(is) > 1 && separated(was, is)
+		if d.isNoticeable() {
+			d.Confirmed = len(was) > 1 && len(is) > 1 && areDisjoint(was, is)
 			diff.Differences = append(diff.Differences, d)
 		}
 	}
@@ -123,10 +123,10 @@ func newDiff(unchanged, changed []*Run, shown int) *Diff {
 
 // metricsOf returns the metrics of each run. Step results directly follow the probe metrics, because users notice those
 // first.
-func figuresOf(runs []*Run) [][]Outcome {
+func metricsOf(runs []*RunRecord) [][]Outcome {
 	var all [][]Outcome
 	for _, run := range runs {
-		figures := measure(run)
+		figures := measureRun(run)
 		if run.Duration > 0 {
 			figures = slices.Insert(figures, len(trafficOutcomes(run)),
 				slices.Concat(stepOutcomes(run), survivorOutcomes(run))...)
@@ -136,15 +136,15 @@ func figuresOf(runs []*Run) [][]Outcome {
 	return all
 }
 
-func findFigure(figures []Outcome, id string) *Outcome {
-	return first(figures, func(o *Outcome) bool { return o.id() == id })
+func findMetric(figures []Outcome, id string) *Outcome {
+	return findFirst(figures, func(o *Outcome) bool { return o.id() == id })
 }
 
 // comparableMetrics returns the metrics of either run, except those that are redundant in both or misleading in one.
-func comparableFigures(before, now []Outcome) []Outcome {
+func comparableMetrics(before, now []Outcome) []Outcome {
 	all := slices.Clone(now)
 	for _, figure := range before {
-		if same := findFigure(all, figure.id()); same != nil {
+		if same := findMetric(all, figure.id()); same != nil {
 			same.redundant = same.redundant && figure.redundant
 			same.misleading = same.misleading || figure.misleading
 		} else {
@@ -158,14 +158,14 @@ func comparableFigures(before, now []Outcome) []Outcome {
 func amountsOf(runs [][]Outcome, figure *Outcome) []Amount {
 	var amounts []Amount
 	for _, figures := range runs {
-		if found := findFigure(figures, figure.id()); found != nil {
+		if found := findMetric(figures, figure.id()); found != nil {
 			amount := found.Amount
 			if strings.HasPrefix(amount.None, notByTheEnd) {
 				amount.None = notByTheEnd // drop the description of the remaining problem, which varies by run
 			}
 			amounts = append(amounts, amount)
-		} else if figure.absent != "" {
-			amounts = append(amounts, Amount{None: figure.absent})
+		} else if figure.absentText != "" {
+			amounts = append(amounts, Amount{None: figure.absentText})
 		}
 	}
 	return amounts
@@ -180,9 +180,9 @@ func medianOf(amounts []Amount) Amount {
 	return slices.SortedFunc(slices.Values(amounts), compareAmounts)[len(amounts)/2]
 }
 
-// separated reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
+// areDisjoint reports whether two samples do not overlap. For two samples of five from the same distribution, the chance
 // of that is 1 in 126.
-func separated(a, b []Amount) bool {
+func areDisjoint(a, b []Amount) bool {
 	below := func(low, high []Amount) bool {
 		return compareAmounts(slices.MaxFunc(low, compareAmounts), slices.MinFunc(high, compareAmounts)) < 0
 	}
@@ -190,7 +190,7 @@ func separated(a, b []Amount) bool {
 }
 
 // isNoticeable reports whether the values are far enough apart to be worth reporting. The thresholds are heuristics.
-func (d Difference) noticeable() bool {
+func (d Difference) isNoticeable() bool {
 	if d.Before.None != "" || d.Now.None != "" {
 		return d.Before.None != d.Now.None
 	}
@@ -198,7 +198,7 @@ func (d Difference) noticeable() bool {
 	switch d.Unit {
 	case unitTime:
 		return apart >= 2
-	case unitSpan:
+	case unitDuration:
 		return apart >= 0.5 && apart >= 0.03*larger
 	case unitLatency:
 		return apart >= 0.001 && apart >= 0.25*larger
@@ -208,7 +208,7 @@ func (d Difference) noticeable() bool {
 
 // isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
 // and nodes are checked every 5s.
-func (d Difference) large() bool {
+func (d Difference) isLarge() bool {
 	if d.Before.None != "" || d.Now.None != "" {
 		return true
 	}
@@ -216,7 +216,7 @@ func (d Difference) large() bool {
 	switch d.Unit {
 	case unitTime:
 		return apart > 20
-	case unitSpan:
+	case unitDuration:
 		return apart > 20 || apart > 2 && apart > 0.25*larger
 	case unitLatency:
 		return apart > 0.5*larger
@@ -232,7 +232,7 @@ func (d Difference) Text() string {
 	side := func(a Amount, end time.Duration) string {
 		switch {
 		case a.None == didNotHappen, a.None == notByTheEnd:
-			return "not by the end (" + Clock(end) + ")"
+			return "not by the end (" + FormatClock(end) + ")"
 		case a.None == "" && d.Unit == unitTime && a.Value > 0:
 			return "at " + a.Text(d.Unit)
 		}
@@ -244,7 +244,7 @@ func (d Difference) Text() string {
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
 func (d *Diff) Lines() []Line {
 	if d.identical {
-		return []Line{{Plain, "nothing differs: the scenario has these values already"}}
+		return []Line{{TonePlain, "nothing differs: the scenario has these values already"}}
 	}
 	const most, mostUnconfirmed = 10, 3
 	var broken, lines, unconfirmed []Line
@@ -252,33 +252,33 @@ func (d *Diff) Lines() []Line {
 	for _, difference := range d.Differences {
 		switch {
 		case difference.brokeStep():
-			broken = append(broken, Line{Plain, difference.Text()})
-		case difference.Confirmed, d.Seeds == 1 && difference.large():
-			lines = append(lines, Line{Plain, difference.Text()})
-		case difference.large(), !anyConfirmed:
-			unconfirmed = append(unconfirmed, Line{Explain, difference.Text() + " (may be chance)"})
+			broken = append(broken, Line{TonePlain, difference.Text()})
+		case difference.Confirmed, d.Seeds == 1 && difference.isLarge():
+			lines = append(lines, Line{TonePlain, difference.Text()})
+		case difference.isLarge(), !anyConfirmed:
+			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be chance)"})
 		}
 	}
 	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
-		caveat := Line{Loss, "not every step did what it did before, which may explain the following"}
+		caveat := Line{ToneFailure, "not every step did what it did before, which may explain the following"}
 		if len(lines)+len(unconfirmed) > 0 {
 			broken = append(broken[:min(len(broken), most/2)], caveat)
 		}
 		lines = append(broken, lines...)
 	}
 	if more := len(lines) - most; more > 0 {
-		lines = append(lines[:most], Line{Explain, fmt.Sprintf("and %d more, which -o json lists", more)})
+		lines = append(lines[:most], Line{ToneDetail, fmt.Sprintf("and %d more, which -o json lists", more)})
 	}
 	if len(lines) == 0 {
-		lines = append(lines, Line{Plain, "no clear difference in outages, recovery times or the success of commands"})
+		lines = append(lines, Line{TonePlain, "no clear difference in outages, recovery times or the success of commands"})
 	}
 	lines = append(lines, unconfirmed[:min(len(unconfirmed), mostUnconfirmed)]...)
 	switch {
 	case len(d.Differences) == 0:
 	case d.Seeds == 1:
-		lines = append(lines, Line{Explain, "from one run of each; ksim run --runs 5 tells effects from chance"})
+		lines = append(lines, Line{ToneDetail, "from one run of each; ksim run --runs 5 tells effects from chance"})
 	case d.Medians > 1:
-		lines = append(lines, Line{Explain, fmt.Sprintf("medians of %d runs of each", d.Medians)})
+		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs of each", d.Medians)})
 	}
 	return lines
 }

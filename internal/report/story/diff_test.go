@@ -12,18 +12,18 @@ import (
 )
 
 // runsWithOutages returns one run per argument, in which the probe "writes" has an outage of that many seconds.
-func runsWithOutages(seconds ...int) []*Run {
-	var runs []*Run
+func runsWithOutages(seconds ...int) []*RunRecord {
+	var runs []*RunRecord
 	for _, s := range seconds {
 		probe := runner.TrafficResult{Name: "writes", Failed: s, Every: time.Second,
-			Spells: []runner.Spell{{Gap: time.Duration(s) * time.Second}}}
-		runs = append(runs, &Run{Duration: time.Hour, Before: &Snapshot{}, After: &Snapshot{},
+			Outages: []runner.Outage{{LongestGap: time.Duration(s) * time.Second}}}
+		runs = append(runs, &RunRecord{Duration: time.Hour, Before: &Snapshot{}, After: &Snapshot{},
 			Traffic: []runner.TrafficResult{probe}})
 	}
 	return runs
 }
 
-func textOfDiff(before, now []*Run, shown int) string {
+func textOfDiff(before, now []*RunRecord, shown int) string {
 	var lines []string
 	for _, line := range newDiff(before, now, shown).Lines() {
 		lines = append(lines, strings.ReplaceAll(line.Text, layout.NBSP, " "))
@@ -42,7 +42,7 @@ func TestADifferenceIsConfirmedOnlyIfAllSeedsShowIt(t *testing.T) {
 		textOfDiff(before, runsWithOutages(17, 15, 14, 12, 16), 5))
 }
 
-func TestAComparisonOfSingleRunsSaysSo(t *testing.T) {
+func TestSingleRunComparisonHasCaveat(t *testing.T) {
 	assert.Equal(t, "writes unavailable: 4 min 30 s before, 2 s now\n"+
 		"from one run of each; ksim run --runs 5 tells effects from chance",
 		textOfDiff(runsWithOutages(270), runsWithOutages(2), 1))
@@ -56,7 +56,7 @@ func TestAStepThatNoLongerRunsIsNotOverlooked(t *testing.T) {
 	assert.Equal(t, "step at 1:00 (fault crash cp-2): succeeded before, did not begin now", textOfDiff(before, now, 1))
 }
 
-func TestAFailureInsideAStepComesBeforeWhatItMayExplain(t *testing.T) {
+func TestFailedStepIsListedBeforeOtherDifferences(t *testing.T) {
 	before, now := runsWithOutages(60, 61), runsWithOutages(1, 2)
 	step := runner.StepResult{Command: "etcdutl snapshot restore a.db\nsync", T: time.Minute, Ended: time.Minute, Line: 7}
 	for i := range before {

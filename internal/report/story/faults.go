@@ -156,10 +156,10 @@ func FaultLabel(faults ...hardware.Fault) string {
 // The brief form omits the parentheses, and counts the machines if their names are too long.
 func describeFault(fault hardware.Fault, machines []string) (full, brief string) {
 	description := faultDescriptions[fault.Kind]
-	sentence := Say(len(machines), description.sentence)
-	full = expandFault(sentence, fault, Names(machines))
+	sentence := Inflect(len(machines), description.sentence)
+	full = expandFault(sentence, fault, JoinNames(machines))
 	if detail := expandFault(description.detail, fault, ""); detail != "" {
 		full += " (" + detail + ")"
 	}
-	return full, expandFault(sentence, fault, Several(machines))
+	return full, expandFault(sentence, fault, NamesOrCount(machines))
 }

@@ -13,23 +13,23 @@ import (
 
 // TestJUnitReportsFailures checks for one suite per run and one case per expectation, and that failures include their
 // evidence.
-func TestJUnitTellsFailures(t *testing.T) {
-	run := nodeFailure()
+func TestJUnitReportsFailures(t *testing.T) {
+	run := nodeFailureRun()
 	run.Expectations[1].Verdict = runner.Fail
 	run.Steps[1].Failed = "exit status 1, wanted 0"
 	var out bytes.Buffer
-	require.NoError(t, JUnit(&out, []*Run{run}))
-	golden(t, "junit.xml", out.Bytes())
+	require.NoError(t, JUnit(&out, []*RunRecord{run}))
+	assertGolden(t, "junit.xml", out.Bytes())
 }
 
 // TestFailureReportEndsWithNextCommand checks that a failed report ends with the verdict, the first failed expectation
 // with its evidence, and a suggested command.
-func TestFailureEndsWithWhatToDo(t *testing.T) {
-	run := nodeFailure()
+func TestFailureReportEndsWithNextCommand(t *testing.T) {
+	run := nodeFailureRun()
 	run.Lesson, run.Passed = "", false
 	run.Expectations[0].Verdict = runner.Fail
 	var out bytes.Buffer
-	Text(&out, run, Style{Width: 80})
+	WriteText(&out, run, Style{Width: 80})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	require.Greater(t, len(lines), 3)
 	assert.True(t, strings.HasPrefix(lines[len(lines)-4], "fail"), lines[len(lines)-4])
@@ -38,14 +38,14 @@ func TestFailureEndsWithWhatToDo(t *testing.T) {
 }
 
 // TestRepeatedEventsAreCollapsed checks that an event repeated a hundred times is reported once, with a count.
-func TestLongRunsAreFolded(t *testing.T) {
-	run := nodeFailure()
+func TestRepeatedEventsAreCollapsed(t *testing.T) {
+	run := nodeFailureRun()
 	last := run.Trace[len(run.Trace)-1]
 	for range 99 {
 		run.Trace = append(run.Trace, last)
 	}
 	var out bytes.Buffer
-	Text(&out, run, Style{Width: 80})
+	WriteText(&out, run, Style{Width: 80})
 	assert.Equal(t, 1, strings.Count(out.String(), "a thing happened"))
 	assert.Contains(t, out.String(), "a thing happened (100 times)")
 }

@@ -23,11 +23,11 @@ type Workload struct {
 }
 
 // listWorkloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
-func workloads(objects func(*api.Resource) []api.Object) []Workload {
+func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 	var all []Workload
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets} {
 		for _, object := range objects(resource) {
-			if _, _, wanted := PartsOf(object); object.GetNamespace() != "kube-system" {
+			if _, _, wanted := WorkloadSpec(object); object.GetNamespace() != "kube-system" {
 				all = append(all, Workload{Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
 			}
 		}
@@ -36,7 +36,7 @@ func workloads(objects func(*api.Resource) []api.Object) []Workload {
 }
 
 // WorkloadSpec returns a workload's selector, pod template and desired number of pods.
-func PartsOf(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int) {
+func WorkloadSpec(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int) {
 	switch o := w.(type) {
 	case *appsv1.Deployment:
 		return o.Spec.Selector, &o.Spec.Template, int(ptr.Deref(o.Spec.Replicas, 1))
@@ -51,7 +51,7 @@ func PartsOf(w api.Object) (*metav1.LabelSelector, *corev1.PodTemplateSpec, int)
 
 // NotReadyReason explains why a pod is not ready, based on its conditions and container states. It returns "" if the
 // pod is ready or the reason is unknown.
-func WaitsFor(pod *corev1.Pod) string {
+func NotReadyReason(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type != corev1.PodScheduled || c.Status == corev1.ConditionTrue {
 			continue
@@ -93,23 +93,23 @@ func WaitsFor(pod *corev1.Pod) string {
 }
 
 // DescribeInitialState describes the cluster at the start of the run, one line per item.
-func Opening(run *Run) []string {
+func DescribeInitialState(run *RunRecord) []string {
 	if run.Duration == 0 || run.Before == nil { // The cluster never became ready, or its state was not recorded.
 		return nil
 	}
 	leaders := "etcd led by " + cmp.Or(run.Before.Etcd.Leader, "nobody")
-	var active groups[string] // active components, grouped by machine
+	var active nameGroups[string] // active components, grouped by machine
 	states := run.States()
-	for _, component := range lockedComponents {
-		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(Unknown) {
-			active.add(list(led.Leaders, 3), properName(component))
+	for _, component := range leaderElectedComponents {
+		if led := states.At(LeaderChange, component, run.Start); !led.LedBy(HiddenLeader) {
+			active.add(joinLimited(led.Leaders, 3), displayName(component))
 		}
 	}
 	for _, g := range active {
 		if leaders += ", "; g.key == "" {
 			leaders += "no active " + strings.Join(g.names, ", no active ")
 		} else {
-			leaders += list(g.names, 3) + " on " + g.key
+			leaders += joinLimited(g.names, 3) + " on " + g.key
 		}
 	}
 	for _, m := range run.Before.Machines {
@@ -125,21 +125,21 @@ func Opening(run *Run) []string {
 		lines = append(lines, "(etcd stores the cluster's state, the controller manager creates missing pods, the scheduler "+
 			"chooses their nodes)")
 	}
-	all := run.workloads()
+	all := run.initialWorkloads()
 	const most = 6
 	left := 0
 	for i, g := range all {
-		if i >= most && len(all) > most+1 && g.up() { // workloads that are not ready are always listed
+		if i >= most && len(all) > most+1 && g.isReady() { // workloads that are not ready are always listed
 			left++
 			continue
 		}
-		lines = append(lines, run.placement(g))
+		lines = append(lines, run.describePlacement(g))
 	}
 	if left > 0 {
-		lines = append(lines, "and "+Count(left, "more workload"))
+		lines = append(lines, "and "+CountNoun(left, "more workload"))
 	}
-	for t := range each(run.Traffic) {
-		lines = append(lines, t.Name+": "+Sends(t))
+	for t := range pointersTo(run.Traffic) {
+		lines = append(lines, t.Name+": "+DescribeProbe(t))
 	}
 	return lines
 }
@@ -151,65 +151,65 @@ type workloadPods struct {
 }
 
 // belongsTo reports whether the pod belongs to a workload.
-func (p *PodLife) of(w *Workload) bool {
-	return p.Workload == w.Name && namespace(p.Name) == w.Namespace
+func (p *PodLife) belongsTo(w *Workload) bool {
+	return p.Workload == w.Name && objectNamespace(p.Name) == w.Namespace
 }
 
 // initialWorkloads returns the workloads at the start of the run: first those with a desired pod count, then the
 // others.
-func (run *Run) workloads() []*workloadPods {
+func (run *RunRecord) initialWorkloads() []*workloadPods {
 	var all []*workloadPods
 	known := slices.Clone(run.Before.Workloads)
-	there := only(run.Pods, func(p *PodLife) bool { return p.Created <= run.Start })
+	there := filter(run.Pods, func(p *PodLife) bool { return p.CreatedAt <= run.Start })
 	for _, p := range there {
-		if !system(p) && first(known, p.of) == nil {
-			known = append(known, Workload{Name: p.Workload, Namespace: namespace(p.Name)})
+		if !isSystemPod(p) && findFirst(known, p.belongsTo) == nil {
+			known = append(known, Workload{Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
 	}
-	for w := range each(known) {
-		pods := only(there, func(p *PodLife) bool { return p.of(w) })
+	for w := range pointersTo(known) {
+		pods := filter(there, func(p *PodLife) bool { return p.belongsTo(w) })
 		if w.Wanted > 0 || len(pods) > 0 {
-			waits := func(p *PodLife) bool { return p.Ready.Sub(run.Start) > time.Second } // shorter delays are not worth reporting
-			all = append(all, &workloadPods{*w, pods, only(pods, waits)})
+			waits := func(p *PodLife) bool { return p.ReadyAt.Sub(run.Start) > time.Second } // shorter delays are not worth reporting
+			all = append(all, &workloadPods{*w, pods, filter(pods, waits)})
 		}
 	}
 	return all
 }
 
-func (g *workloadPods) up() bool { return len(g.waiting) == 0 && len(g.pods) >= g.Wanted }
+func (g *workloadPods) isReady() bool { return len(g.waiting) == 0 && len(g.pods) >= g.Wanted }
 
 // describePlacement says which nodes a workload's pods run on and why some are not ready, as in "web 4/4 on
 // worker-1..4". If all become ready before the first step, it gives that time instead of the reasons.
-func (run *Run) placement(g *workloadPods) string {
+func (run *RunRecord) describePlacement(g *workloadPods) string {
 	var nodes []string
 	for _, p := range g.pods {
-		if p.Scheduled <= run.Start && !slices.Contains(nodes, p.Node) {
+		if p.ScheduledAt <= run.Start && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)
 		}
 	}
 	text := fmt.Sprintf("%s %d/%d%s", g.Name, len(g.pods)-len(g.waiting), max(g.Wanted, len(g.pods)),
-		strings.TrimSuffix(" on "+Names(nodes), " on "))
-	var waits groups[string]
+		strings.TrimSuffix(" on "+JoinNames(nodes), " on "))
+	var waits nameGroups[string]
 	last := run.Start
 	for _, p := range g.waiting {
-		if last = max(last, p.Ready); p.Waited != "" {
-			waits.add(p.Waited, "")
+		if last = max(last, p.ReadyAt); p.InitialWaitReason != "" {
+			waits.add(p.InitialWaitReason, "")
 		}
 	}
 	switch after := last.Sub(run.Start); {
 	case len(g.pods) < g.Wanted:
-		text += run.failure(&g.Workload)
+		text += run.createFailure(&g.Workload)
 	case after > 0 && len(run.Steps) > 0 && after <= run.Steps[0].T:
-		return text + ", ready at " + Clock(after)
+		return text + ", ready at " + FormatClock(after)
 	}
 	for _, why := range waits {
-		text += "; " + Count(why.times, "pod") + ": " + why.key
+		text += "; " + CountNoun(why.count, "pod") + ": " + why.key
 	}
 	return text
 }
 
 // createFailure returns why a workload's pods could not be created at the start, or "" if that is unknown.
-func (run *Run) failure(w *Workload) string {
+func (run *RunRecord) createFailure(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if e.Reason == "FailedCreate" && e.T <= run.Start && w.owns(e.Object) {
 			return "; no pod can be created: " + e.Message
@@ -220,10 +220,10 @@ func (run *Run) failure(w *Workload) string {
 
 // blockingWebhook describes the webhook failure that blocked a workload's latest pod creation, or returns "" if there
 // was none.
-func (run *Run) blocked(w *Workload) string {
+func (run *RunRecord) blockingWebhook(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
-			if cause := run.event(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
+			if cause := run.eventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
 				return "the webhook " + cause.Name + " did not answer"
 			}
 			break
@@ -234,7 +234,7 @@ func (run *Run) blocked(w *Workload) string {
 
 // owns reports whether object names the workload or one of its ReplicaSets.
 func (w *Workload) owns(object string) bool {
-	return short(workloadOf(object)) == w.Name && namespace(object) == w.Namespace
+	return baseName(workloadOf(object)) == w.Name && objectNamespace(object) == w.Namespace
 }
 
 // workloadOf returns the Deployment that a ReplicaSet is named after. Any other object is returned unchanged.
@@ -254,16 +254,16 @@ type Snapshot struct {
 }
 
 // leaderElectedComponents lists the Kubernetes components that use leader election.
-var lockedComponents = []string{"kube-controller-manager", "kube-scheduler"}
+var leaderElectedComponents = []string{"kube-controller-manager", "kube-scheduler"}
 
 // componentsWithLeader lists etcd and the leader-elected components.
-var components = append([]string{"etcd"}, lockedComponents...)
+var componentsWithLeader = append([]string{"etcd"}, leaderElectedComponents...)
 
 // TakeSnapshot captures the true state of a cluster.
 func TakeSnapshot(w truth.World) *Snapshot {
-	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), workloads(w.Objects)}
+	s := &Snapshot{w.Etcd(), slices.Clone(w.Machines()), listWorkloads(w.Objects)}
 	s.Etcd.Members = slices.Clone(s.Etcd.Members)
-	for m := range each(s.Machines) {
+	for m := range pointersTo(s.Machines) {
 		inside := w.Inspect(m.Name)
 		m.Processes, m.Addresses = inside.Processes, inside.Addresses
 	}
@@ -287,34 +287,34 @@ func Readiness(node *corev1.Node) State {
 }
 
 // tolerateForever is the toleration time of a pod whose toleration has no tolerationSeconds.
-const forever = time.Duration(1<<63 - 1)
+const tolerateForever = time.Duration(1<<63 - 1)
 
 // tolerationTime returns how long a pod may stay on a node that has the given NoExecute taint.
-func tolerates(pod *corev1.Pod, taint string) time.Duration {
-	t := api.Tolerating(pod.Spec.Tolerations, &corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoExecute})
+func tolerationTime(pod *corev1.Pod, taint string) time.Duration {
+	t := api.FindToleration(pod.Spec.Tolerations, &corev1.Taint{Key: taint, Effect: corev1.TaintEffectNoExecute})
 	switch {
 	case t == nil:
 		return 0
 	case t.TolerationSeconds == nil:
-		return forever
+		return tolerateForever
 	}
 	return time.Duration(*t.TolerationSeconds) * time.Second
 }
 
 // objectKind returns the kind in a trace object name: "pod" for pod/default/web-1.
-func kind(object string) string {
+func objectKind(object string) string {
 	k, _, _ := strings.Cut(object, "/")
 	return k
 }
 
 // baseName returns the last element of a trace object name: "web-1" for pod/default/web-1.
-func short(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
+func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
 // objectNamespace returns the namespace in a trace object name, or "" if there is none.
-func namespace(object string) string {
+func objectNamespace(object string) string {
 	_, rest, _ := strings.Cut(object, "/")
 	return rest[:max(strings.IndexByte(rest, '/'), 0)]
 }
 
 // isBare reports whether the pod has no controller to replace it.
-func (p *PodLife) bare() bool { return p.Owner == "" }
+func (p *PodLife) isBare() bool { return p.Owner == "" }

@@ -13,11 +13,11 @@ import (
 
 // Units of outcomes.
 const (
-	unitTime    = "time"    // seconds since the scenario started
-	unitSpan    = "span"    // a duration in seconds
-	unitLatency = "latency" // request latency in seconds
-	unitCount   = "count"
-	unitResult  = "result" // the result of a command; the amount has only a text, no value
+	unitTime     = "time"    // seconds since the scenario started
+	unitDuration = "span"    // a duration in seconds
+	unitLatency  = "latency" // request latency in seconds
+	unitCount    = "count"
+	unitResult   = "result" // the result of a command; the amount has only a text, no value
 )
 
 // Texts for amounts that have no numeric value.
@@ -34,8 +34,8 @@ type Outcome struct {
 	Unit string `json:"unit"` // time, span, latency or count
 	Amount
 
-	key    string // identifies the metric across runs of the scenario, if Name does not
-	absent string // text shown for a run that lacks the metric; if "", such runs cannot be compared
+	key        string // identifies the metric across runs of the scenario, if Name does not
+	absentText string // text shown for a run that lacks the metric; if "", such runs cannot be compared
 	// misleading is set if the value is correct but would be misread next to that of another run.
 	misleading bool
 	redundant  bool // another metric conveys the same, or this one is too noisy for a short comparison
@@ -44,7 +44,7 @@ type Outcome struct {
 func (o *Outcome) id() string { return cmp.Or(o.key, o.Name) }
 
 // isTrivial reports whether the metric only says that nothing went wrong.
-func (o *Outcome) trivial() bool {
+func (o *Outcome) isTrivial() bool {
 	return o.Amount == Amount{} || o.None == didNotHappen || o.None == neverShort || o.None == wantsNoPods
 }
 
@@ -57,16 +57,16 @@ type Amount struct {
 
 // Outcomes returns the metrics of a run: how long problems lasted and how large they were. Metrics that are zero are
 // omitted.
-func Outcomes(run *Run) []Outcome {
-	return slices.DeleteFunc(measure(run), func(o Outcome) bool { return o.trivial() })
+func Outcomes(run *RunRecord) []Outcome {
+	return slices.DeleteFunc(measureRun(run), func(o Outcome) bool { return o.isTrivial() })
 }
 
 // measureRun returns all metrics of a run, with the user-facing ones first.
-func measure(run *Run) []Outcome {
+func measureRun(run *RunRecord) []Outcome {
 	if run.After == nil || run.Duration == 0 {
 		return []Outcome{{Name: "all is well again", Unit: unitTime, Amount: Amount{None: "did not begin"}}}
 	}
-	m := remember(run)
+	m := newRunIndex(run)
 	return slices.Concat(trafficOutcomes(run), m.nodeOutcomes(), m.workloadOutcomes(), m.controlPlaneOutcomes(),
 		[]Outcome{recoveryOutcome(run)}, latencyOutcomes(run))
 }
@@ -76,24 +76,24 @@ func countOutcome(name string, n int) Outcome {
 }
 
 // trafficOutcomes returns, for each probe, its total downtime and its number of failed requests.
-func trafficOutcomes(run *Run) []Outcome {
+func trafficOutcomes(run *RunRecord) []Outcome {
 	var all []Outcome
 	for _, probe := range run.Traffic {
 		var unavailable Amount
-		for _, outage := range probe.Spells {
-			unavailable.Value += outage.Gap.Seconds()
-			_, down := outage.Down(run.Duration)
-			unavailable.AtLeast = outage.Open && down
+		for _, outage := range probe.Outages {
+			unavailable.Value += outage.LongestGap.Seconds()
+			_, down := outage.TotalSince(run.Duration)
+			unavailable.AtLeast = outage.Ongoing && down
 		}
 		failed := countOutcome(probe.Name+": requests failed", probe.Failed)
 		// If nearly all failures occurred during downtime, the failure count adds no information.
 		failed.redundant = float64(probe.Failed)*probe.Every.Seconds() <= 1.5*unavailable.Value
-		all = append(all, Outcome{Name: probe.Name + " unavailable", Unit: unitSpan, Amount: unavailable}, failed)
+		all = append(all, Outcome{Name: probe.Name + " unavailable", Unit: unitDuration, Amount: unavailable}, failed)
 	}
 	return all
 }
 
-func latencyOutcomes(run *Run) []Outcome {
+func latencyOutcomes(run *RunRecord) []Outcome {
 	if run.Paused { // the percentiles cover the whole run, not just the part so far
 		return nil
 	}
@@ -106,7 +106,7 @@ func latencyOutcomes(run *Run) []Outcome {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
 			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, Outcome{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				Amount: Amount{Value: p.took.Seconds()}, redundant: !telling,
+				Amount: Amount{Value: p.latency.Seconds()}, redundant: !telling,
 				misleading: probe.Failed > probe.OK/10}) // only successful requests are measured, so a failing run looks fast
 		}
 	}
@@ -114,7 +114,7 @@ func latencyOutcomes(run *Run) []Outcome {
 }
 
 // nodeOutcomes returns when the cluster first noticed a lost worker and first evicted a pod because of a node.
-func (m *memory) nodeOutcomes() []Outcome {
+func (m *runIndex) nodeOutcomes() []Outcome {
 	noticed, evicted := Amount{None: didNotHappen}, Amount{None: didNotHappen}
 	notReady := map[string]bool{}
 	for _, c := range m.run.Changes {
@@ -123,15 +123,15 @@ func (m *memory) nodeOutcomes() []Outcome {
 		}
 		notReady[c.Name] = true
 		if noticed.None != "" && m.isWorker(c.Name) {
-			noticed = Amount{Value: m.since(c.T).Seconds()}
+			noticed = Amount{Value: m.elapsed(c.T).Seconds()}
 		}
 	}
-	eviction := first(m.run.Trace, func(e *sim.Event) bool {
+	eviction := findFirst(m.run.Trace, func(e *sim.Event) bool {
 		return e.T > m.run.Start &&
-			(e.Reason == "NodeControllerEviction" || e.Reason == "TaintManagerEviction" && e.How != cancelled)
+			(e.Reason == "NodeControllerEviction" || e.Reason == "TaintManagerEviction" && e.How != evictionCanceled)
 	})
 	if eviction != nil {
-		evicted = Amount{Value: m.since(eviction.T).Seconds()}
+		evicted = Amount{Value: m.elapsed(eviction.T).Seconds()}
 	}
 	marked := countOutcome("nodes marked NotReady", len(notReady))
 	// Without a controller manager, a dead node stays Ready, and the run would look better for it.
@@ -144,7 +144,7 @@ func (m *memory) nodeOutcomes() []Outcome {
 }
 
 // isWorker reports whether a machine ran no API server at the start.
-func (m *memory) isWorker(name string) bool {
+func (m *runIndex) isWorker(name string) bool {
 	for _, machine := range m.run.Before.Machines {
 		if machine.Name == name {
 			return !slices.Contains(machine.Processes, "kube-apiserver")
@@ -154,9 +154,9 @@ func (m *memory) isWorker(name string) bool {
 }
 
 // workloadOutcomes returns, for each workload, when it had all its pods again and how many are missing at the end.
-func (m *memory) workloadOutcomes() []Outcome {
+func (m *runIndex) workloadOutcomes() []Outcome {
 	var all []Outcome
-	for w := range each(m.run.After.Workloads) {
+	for w := range pointersTo(m.run.After.Workloads) {
 		complete := Amount{None: neverShort}
 		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
 			complete = Amount{None: wantsNoPods}
@@ -168,8 +168,8 @@ func (m *memory) workloadOutcomes() []Outcome {
 			}
 		}
 		working := 0
-		if tallies := m.Tallies(m.podsOf(w)); len(tallies) > 0 {
-			working = tallies[len(tallies)-1].Alive
+		if tallies := m.PodCounts(m.podsOf(w)); len(tallies) > 0 {
+			working = tallies[len(tallies)-1].Serving
 		}
 		key := w.Namespace + "/" + w.Name
 		missing := countOutcome(w.Name+": pods missing at the end", max(w.Wanted-working, 0))
@@ -179,7 +179,7 @@ func (m *memory) workloadOutcomes() []Outcome {
 	}
 	created, replaced := 0, 0
 	for _, pod := range m.run.Pods {
-		if pod.Created > m.run.Start && !system(pod) {
+		if pod.CreatedAt > m.run.Start && !isSystemPod(pod) {
 			created++
 			if m.replaces[pod] != nil {
 				replaced++
@@ -192,29 +192,29 @@ func (m *memory) workloadOutcomes() []Outcome {
 }
 
 // controlPlaneOutcomes returns how long each part of the control plane was unavailable.
-func (m *memory) controlPlaneOutcomes() []Outcome {
-	lost := int(m.At(LostWritesChange, "etcd", never).LostWrites)
+func (m *runIndex) controlPlaneOutcomes() []Outcome {
+	lost := int(m.At(LostWritesChange, "etcd", neverHappened).LostWrites)
 	all := []Outcome{
 		countOutcome("confirmed writes lost", lost),
-		{Name: "no API server ready", Unit: unitSpan,
+		{Name: "no API server ready", Unit: unitDuration,
 			Amount: m.timeWithout(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
-		{Name: "shared address on no machine", Unit: unitSpan,
+		{Name: "shared address on no machine", Unit: unitDuration,
 			Amount: m.timeWithout(AddressChange, func(c Change) bool { return len(c.Addresses) > 0 })},
 	}
-	for _, component := range components {
+	for _, component := range componentsWithLeader {
 		without := m.timeWithoutLeader(component)
-		outcome := Outcome{Name: properName(component) + " without a leader", Unit: unitSpan, Amount: without}
+		outcome := Outcome{Name: displayName(component) + " without a leader", Unit: unitDuration, Amount: without}
 		if component == "kube-scheduler" { // The scheduler usually fails together with the controller manager, which is the previous entry.
 			manager := all[len(all)-1].Value
 			outcome.redundant = math.Abs(without.Value-manager) <= 0.25*manager
 		}
 		all = append(all, outcome)
 	}
-	return append(all, countOutcome("takeovers by another controller manager", m.takeovers("kube-controller-manager")))
+	return append(all, countOutcome("takeovers by another controller manager", m.countTakeovers("kube-controller-manager")))
 }
 
 // timeWithoutLeader returns how long a component had no leader.
-func (m *memory) timeWithoutLeader(component string) Amount {
+func (m *runIndex) timeWithoutLeader(component string) Amount {
 	var without Amount
 	for _, p := range m.periods(LeaderChange, component) {
 		without.AtLeast = p.Leaderless()
@@ -226,7 +226,7 @@ func (m *memory) timeWithoutLeader(component string) Amount {
 }
 
 // countTakeovers returns how often a different machine became the leader of a component.
-func (m *memory) takeovers(component string) int {
+func (m *runIndex) countTakeovers(component string) int {
 	count, last := 0, ""
 	for _, p := range m.periods(LeaderChange, component) {
 		if p.Leaderless() || slices.Contains(p.Leaders, last) {
@@ -241,7 +241,7 @@ func (m *memory) takeovers(component string) int {
 }
 
 // timeWithout returns the total time during which no machine's value of the given kind satisfied fits.
-func (m *memory) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
+func (m *runIndex) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
 	machines := map[string]bool{}
 	var total, since time.Duration
 	none := false
@@ -249,7 +249,7 @@ func (m *memory) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
 		if c.Kind != kind {
 			continue
 		}
-		now := max(m.since(c.T), 0)
+		now := max(m.elapsed(c.T), 0)
 		if none {
 			total += now - since
 		}
@@ -266,11 +266,11 @@ func (m *memory) timeWithout(kind ChangeKind, fits func(Change) bool) Amount {
 	return Amount{Value: total.Seconds(), AtLeast: none}
 }
 
-func recoveryOutcome(run *Run) Outcome {
-	recovery := Recovered(run)
+func recoveryOutcome(run *RunRecord) Outcome {
+	recovery := MeasureRecovery(run)
 	well := Amount{Value: recovery.Cluster.Seconds()}
-	if len(recovery.Left) > 0 {
-		well = Amount{None: notByTheEnd + ": " + recovery.Left[0].What}
+	if len(recovery.Unresolved) > 0 {
+		well = Amount{None: notByTheEnd + ": " + recovery.Unresolved[0].What}
 	} else if recovery.Cluster == Never {
 		well = Amount{None: notByTheEnd}
 	}
@@ -287,7 +287,7 @@ const (
 )
 
 // stepOutcomes returns the result of each scenario step, and its duration if it succeeded completely.
-func stepOutcomes(run *Run) []Outcome {
+func stepOutcomes(run *RunRecord) []Outcome {
 	var all []Outcome
 	for _, step := range run.Steps {
 		result, command := stepSucceeded, step.Command
@@ -301,11 +301,11 @@ func stepOutcomes(run *Run) []Outcome {
 			result = stepFailed
 		}
 		key := "step " + strconv.Itoa(step.Line)
-		name := "step at " + Clock(step.T) + " (" + abbreviate(command) + ")"
+		name := "step at " + FormatClock(step.T) + " (" + abbreviate(command) + ")"
 		all = append(all, Outcome{Name: name, Unit: unitResult, Amount: Amount{None: result}, key: key,
-			absent: stepNotBegun})
+			absentText: stepNotBegun})
 		if result == stepSucceeded {
-			all = append(all, Outcome{Name: name + " took", Unit: unitSpan, key: key + " took",
+			all = append(all, Outcome{Name: name + " took", Unit: unitDuration, key: key + " took",
 				Amount: Amount{Value: (step.Ended - step.T).Seconds()}})
 		}
 	}
@@ -329,11 +329,11 @@ func abbreviate(command string) string {
 }
 
 // survivorOutcomes returns which workloads exist at the end.
-func survivorOutcomes(run *Run) []Outcome {
+func survivorOutcomes(run *RunRecord) []Outcome {
 	var all []Outcome
 	for _, w := range run.After.Workloads {
 		all = append(all, Outcome{Name: w.Name + " at the end", Unit: unitResult, Amount: Amount{None: "existed"},
-			key: w.Namespace + "/" + w.Name + " exists", absent: "did not exist"})
+			key: w.Namespace + "/" + w.Name + " exists", absentText: "did not exist"})
 	}
 	return all
 }

@@ -8,20 +8,20 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func waitsOf(run *Run) (waits []string) {
+func formatNodeWaits(run *RunRecord) (waits []string) {
 	for _, w := range run.NodeWaits() {
-		waits = append(waits, fmt.Sprintf("%s %s-%s %s %s", w.Node, Clock(w.From), Clock(w.To), w.State, w.Setting))
+		waits = append(waits, fmt.Sprintf("%s %s-%s %s %s", w.Node, FormatClock(w.From), FormatClock(w.To), w.State, w.Setting))
 	}
 	return waits
 }
 
 // TestNodeWaitsCoverGracePeriodAndToleration checks both waits: from the last heartbeat to NotReady, and from there to
 // the eviction. A controller manager that takes over in between restarts the timer.
-func TestBothWaitsOfANodesDeathAreKnown(t *testing.T) {
+func TestNodeWaitsCoverGracePeriodAndToleration(t *testing.T) {
 	const second = "worker-1 1:50-6:50 300\u00a0s tolerationSeconds"
-	run := nodeFailure()
-	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, waitsOf(run))
+	run := nodeFailureRun()
+	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, formatNodeWaits(run))
 	run.Changes = append(run.Changes, Change{T: run.Start.Add(80 * time.Second), Kind: LeaderChange,
 		Name: "kube-controller-manager", Leaders: []string{"cp-2"}})
-	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, waitsOf(run))
+	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, formatNodeWaits(run))
 }

@@ -37,7 +37,7 @@ import (
 )
 
 // RunRecord holds everything that reports need to know about one run of a scenario.
-type Run struct {
+type RunRecord struct {
 	Name, Title string
 	Source      string // command-line argument that selects this scenario (a name or a file); "" means Name
 	File        string // path of the scenario file; "" for a built-in scenario
@@ -72,9 +72,9 @@ type Run struct {
 	Notes        []scenario.Note // the author's notes up to Duration, in order
 	Expectations []runner.ExpectationResult
 	Traffic      []runner.TrafficResult
-	Guidance     []runner.Crossing
+	Guidance     []runner.GuidelineViolation
 
-	Changed    string   // the changed settings, formatted by Scenario.ChangesText
+	Changed    string   // the changed settings, formatted by Scenario.FormatOverrides
 	Remarks    []string // side effects of the changed settings
 	Warnings   []string // warnings about changed settings that have no effect
 	Diff       *Diff    // comparison with the unchanged scenario; nil if there is none
@@ -82,13 +82,13 @@ type Run struct {
 }
 
 // Date returns the simulated wall-clock time at offset t from the scenario's start.
-func (r *Run) Date(t time.Duration) time.Time { return r.Epoch.Add(r.Start.Duration() + t) }
+func (r *RunRecord) Date(t time.Duration) time.Time { return r.Epoch.Add(r.Start.Duration() + t) }
 
-// ScenarioArg returns the shell-quoted command-line argument that selects this scenario.
-func (r *Run) Word() string { return printable.Quoted(cmp.Or(r.Source, r.Name)) }
+// Word returns the shell-quoted command-line argument that selects this scenario.
+func (r *RunRecord) Word() string { return printable.ShellQuote(cmp.Or(r.Source, r.Name)) }
 
 // Sanitize makes all text in the run safe to display, since it may come from untrusted files and commands.
-func (r *Run) Clean() {
+func (r *RunRecord) Sanitize() {
 	printable.Clean(r)
 	own := false // The trace is shared with the kernel, so it is copied before the first change.
 	for i, e := range r.Trace {
@@ -102,7 +102,7 @@ func (r *Run) Clean() {
 }
 
 // eventByID returns the event with the given ID, or nil if it is not in Trace.
-func (r *Run) event(id sim.EventID) *sim.Event {
+func (r *RunRecord) eventByID(id sim.EventID) *sim.Event {
 	i, there := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {
 		return cmp.Compare(e.Seq, id)
 	})
@@ -114,18 +114,18 @@ func (r *Run) event(id sim.EventID) *sim.Event {
 
 // States indexes the changes of a run, to look up the true state of the cluster at any time.
 type States struct {
-	run    *Run
-	of     map[property][]Change // changes by property, oldest first
-	starts map[string][]sim.Time // container start times by pod, after the first power-on or restore; built lazily
-	ended  map[string]sim.Time   // time of the latest kubelet eviction by pod; built lazily
+	run               *RunRecord
+	changesByProperty map[property][]Change // changes by property, oldest first
+	containerStarts   map[string][]sim.Time // container start times by pod, after the first power-on or restore; built lazily
+	evictedAt         map[string]sim.Time   // time of the latest kubelet eviction by pod; built lazily
 }
 
 // States returns an index of the run's state changes.
-func (r *Run) States() *States {
-	s := &States{run: r, of: map[property][]Change{}}
+func (r *RunRecord) States() *States {
+	s := &States{run: r, changesByProperty: map[property][]Change{}}
 	for _, c := range r.Changes {
 		key := property{c.Kind, c.Name}
-		s.of[key] = append(s.of[key], c)
+		s.changesByProperty[key] = append(s.changesByProperty[key], c)
 	}
 	return s
 }
@@ -133,7 +133,7 @@ func (r *Run) States() *States {
 // At returns the change that is in effect at time t. If there is none, the result has a zero value and the time of the
 // scenario's start.
 func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
-	for _, c := range slices.Backward(s.of[property{kind, name}]) {
+	for _, c := range slices.Backward(s.changesByProperty[property{kind, name}]) {
 		if c.T <= t {
 			return c
 		}
@@ -143,9 +143,9 @@ func (s *States) At(kind ChangeKind, name string, t sim.Time) Change {
 
 // NamesInState returns the sorted names of the machines or nodes that are in one of the given states at the end of the
 // run.
-func (s *States) Those(kind ChangeKind, states ...State) []string {
+func (s *States) NamesInState(kind ChangeKind, states ...State) []string {
 	var names []string
-	for key, changes := range s.of { // any order: the names are sorted afterward
+	for key, changes := range s.changesByProperty { // any order: the names are sorted afterward
 		if key.kind == kind && slices.Contains(states, changes[len(changes)-1].State) {
 			names = append(names, key.name)
 		}
@@ -157,7 +157,7 @@ func (s *States) Those(kind ChangeKind, states ...State) []string {
 // ContainersRunning reports whether a pod's machine is on and the pod has started since the latest reboot or etcd
 // restore, if any. After a reboot the kubelet starts no pods until it reaches an API server, although the API still
 // shows them as Running.
-func (s *States) Back(pod, machine string, t sim.Time) bool {
+func (s *States) ContainersRunning(pod, machine string, t sim.Time) bool {
 	from, boot := s.At(RestoreChange, pod, t).T, s.At(PowerChange, machine, t)
 	if boot.State == MachineDown {
 		return false
@@ -165,37 +165,37 @@ func (s *States) Back(pod, machine string, t sim.Time) bool {
 	if boot.State == MachineUp {
 		from = max(from, boot.T)
 	}
-	return from <= s.run.Start || slices.ContainsFunc(s.started(pod), func(at sim.Time) bool {
+	return from <= s.run.Start || slices.ContainsFunc(s.containerStartTimes(pod), func(at sim.Time) bool {
 		return at >= from && at <= t
 	})
 }
 
 // Evicted reports whether a pod's kubelet has evicted it. The API does not show that while the node is partitioned.
 func (s *States) Evicted(pod string) bool {
-	if s.ended == nil {
-		s.ended = map[string]sim.Time{}
-		for e := range each(s.run.Trace) {
+	if s.evictedAt == nil {
+		s.evictedAt = map[string]sim.Time{}
+		for e := range pointersTo(s.run.Trace) {
 			if e.Reason == "Evicted" {
-				s.ended[e.Object] = e.T
+				s.evictedAt[e.Object] = e.T
 			}
 		}
 		for _, p := range s.run.Pods {
-			if p.Created > s.ended[p.Name] { // A StatefulSet has recreated the pod under the same name.
-				delete(s.ended, p.Name)
+			if p.CreatedAt > s.evictedAt[p.Name] { // A StatefulSet has recreated the pod under the same name.
+				delete(s.evictedAt, p.Name)
 			}
 		}
 	}
-	return s.ended[pod] > 0
+	return s.evictedAt[pod] > 0
 }
 
 // containerStartTimes returns when a pod's containers started, counting only starts after the run's first power-on or
 // etcd restore.
-func (s *States) started(pod string) []sim.Time {
-	if s.starts != nil {
-		return s.starts[pod]
+func (s *States) containerStartTimes(pod string) []sim.Time {
+	if s.containerStarts != nil {
+		return s.containerStarts[pod]
 	}
-	s.starts = map[string][]sim.Time{}
-	began := first(s.run.Changes, func(c *Change) bool {
+	s.containerStarts = map[string][]sim.Time{}
+	began := findFirst(s.run.Changes, func(c *Change) bool {
 		return (c.Kind == PowerChange && c.State == MachineUp || c.Kind == RestoreChange) && c.T > s.run.Start
 	})
 	if log := s.run.Log; log != nil && began != nil {
@@ -205,40 +205,40 @@ func (s *States) started(pod string) []sim.Time {
 				break
 			}
 			if e.Reason == "ContainerStarted" {
-				s.starts[e.Object] = append(s.starts[e.Object], e.T)
+				s.containerStarts[e.Object] = append(s.containerStarts[e.Object], e.T)
 			}
 		}
 	}
-	return s.starts[pod]
+	return s.containerStarts[pod]
 }
 
-func (s *States) powered(machine string, t sim.Time) bool {
+func (s *States) isPoweredOn(machine string, t sim.Time) bool {
 	return s.At(PowerChange, machine, t).State != MachineDown
 }
 
 // wasOff reports whether a machine had no power at any time in an interval.
 func (s *States) wasOff(machine string, from, to sim.Time) bool {
-	if !s.powered(machine, from) {
+	if !s.isPoweredOn(machine, from) {
 		return true
 	}
-	return slices.ContainsFunc(s.of[property{PowerChange, machine}], func(c Change) bool {
+	return slices.ContainsFunc(s.changesByProperty[property{PowerChange, machine}], func(c Change) bool {
 		return c.T > from && c.T < to && c.State == MachineDown
 	})
 }
 
 // Until returns the run as it was at the earlier time t, without any later information.
-func (r *Run) Until(t time.Duration) *Run {
+func (r *RunRecord) Until(t time.Duration) *RunRecord {
 	now := r.Start.Add(t)
 	past := *r
 	past.Duration, past.Paused, past.Lesson = max(t, 1), true, "" // at least 1ns, because a zero Duration means that the run never began
-	past.Trace = upTo(r.Trace, func(e sim.Event) bool { return e.T > now })
-	past.Changes = upTo(r.Changes, func(c Change) bool { return c.T > now })
-	past.Steps = upTo(r.Steps, func(s runner.StepResult) bool { return s.T > t })
-	past.Notes = upTo(r.Notes, func(n scenario.Note) bool { return n.At > t })
+	past.Trace = takeUntil(r.Trace, func(e sim.Event) bool { return e.T > now })
+	past.Changes = takeUntil(r.Changes, func(c Change) bool { return c.T > now })
+	past.Steps = takeUntil(r.Steps, func(s runner.StepResult) bool { return s.T > t })
+	past.Notes = takeUntil(r.Notes, func(n scenario.Note) bool { return n.At > t })
 	past.Pods = nil
 	for _, p := range r.Pods {
-		if p.Created <= now {
-			past.Pods = append(past.Pods, p.until(now))
+		if p.CreatedAt <= now {
+			past.Pods = append(past.Pods, p.asOf(now))
 		}
 	}
 	if t < r.Duration {
@@ -246,22 +246,22 @@ func (r *Run) Until(t time.Duration) *Run {
 	}
 	if h := r.History; h != nil && t < r.Duration { // With a history, the end-of-run snapshot can be rebuilt for any time.
 		objects := func(res *api.Resource) []api.Object { return h.Objects(res, now) }
-		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: workloads(objects)}
+		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: listWorkloads(objects)}
 		for _, p := range past.Pods {
-			pod, there := h.Object(api.Pods, namespace(p.Name), short(p.Name), now).(*corev1.Pod)
+			pod, there := h.Object(api.Pods, objectNamespace(p.Name), baseName(p.Name), now).(*corev1.Pod)
 			p.clearWaitReason()
-			if there && !p.last().Ready {
+			if there && !p.lastStatus().Ready {
 				p.setWaitReason(pod)
 			}
 		}
 	}
 	past.Traffic = slices.Clone(r.Traffic)
-	for probe := range each(past.Traffic) {
-		probe.Spells = slices.Clone(upTo(probe.Spells, func(s runner.Spell) bool { return s.From > t }))
-		for s := range each(probe.Spells) {
+	for probe := range pointersTo(past.Traffic) {
+		probe.Outages = slices.Clone(takeUntil(probe.Outages, func(s runner.Outage) bool { return s.From > t }))
+		for s := range pointersTo(probe.Outages) {
 			if s.To > t {
-				s.To, s.Open = t, true
-				s.Sent, s.Failed = s.Between(s.From, t)
+				s.To, s.Ongoing = t, true
+				s.Sent, s.Failed = s.CountBetween(s.From, t)
 			}
 		}
 	}
@@ -269,7 +269,7 @@ func (r *Run) Until(t time.Duration) *Run {
 }
 
 // takeUntil returns the elements before the first one for which late returns true.
-func upTo[T any](all []T, late func(T) bool) []T {
+func takeUntil[T any](all []T, late func(T) bool) []T {
 	if end := slices.IndexFunc(all, late); end >= 0 {
 		return all[:end:end]
 	}
@@ -277,35 +277,35 @@ func upTo[T any](all []T, late func(T) bool) []T {
 }
 
 // asOf returns the pod's lifecycle as it was known at the given time.
-func (p *PodLife) until(now sim.Time) *PodLife {
+func (p *PodLife) asOf(now sim.Time) *PodLife {
 	past := *p
-	for _, moment := range []*sim.Time{&past.Scheduled, &past.Ready, &past.Marked, &past.Gone} {
+	for _, moment := range []*sim.Time{&past.ScheduledAt, &past.ReadyAt, &past.Marked, &past.Gone} {
 		if *moment > now {
-			*moment = never
+			*moment = neverHappened
 		}
 	}
-	if past.Ended > now {
-		past.Ended = 0
+	if past.TerminatedAt > now {
+		past.TerminatedAt = 0
 	}
-	if past.Scheduled == never {
+	if past.ScheduledAt == neverHappened {
 		past.Node = ""
 	}
-	past.States = upTo(p.States, func(m PodMoment) bool { return m.T > now })
+	past.States = takeUntil(p.States, func(m PodStatusChange) bool { return m.T > now })
 	return &past
 }
 
 // IsRetired reports whether the pod is no longer expected to run: it has completed, or its controller may already have
 // replaced it.
-func (p *PodLife) Left() bool {
-	completed := p.last().Status == "Completed" && (p.Ended > 0 || kind(p.Owner) == "job")
-	return completed || p.Ended > 0 && !p.bare() || p.Leaving() && kind(p.Owner) != "statefulset"
+func (p *PodLife) IsRetired() bool {
+	completed := p.lastStatus().Status == "Completed" && (p.TerminatedAt > 0 || objectKind(p.Owner) == "job")
+	return completed || p.TerminatedAt > 0 && !p.isBare() || p.IsTerminating() && objectKind(p.Owner) != "statefulset"
 }
 
-// Exists reports whether the pod object exists at the end of the run.
-func (p *PodLife) There() bool { return p.Gone == never }
+// There reports whether the pod object exists at the end of the run.
+func (p *PodLife) There() bool { return p.Gone == neverHappened }
 
 // IsTerminating reports whether the pod is marked for deletion but still exists.
-func (p *PodLife) Leaving() bool { return p.Marked != never && p.Gone == never }
+func (p *PodLife) IsTerminating() bool { return p.Marked != neverHappened && p.Gone == neverHappened }
 
 // Period is an interval, measured from the scenario's start.
 type Period struct {
@@ -322,7 +322,7 @@ type changePeriod struct {
 // periods returns the intervals in which a property had each of its values, in order.
 func (s *States) periods(kind ChangeKind, name string) []changePeriod {
 	var all []changePeriod
-	for _, c := range s.of[property{kind, name}] {
+	for _, c := range s.changesByProperty[property{kind, name}] {
 		t := min(max(c.T.Sub(s.run.Start), 0), s.run.Duration)
 		if n := len(all); n > 0 {
 			all[n-1].To = t
@@ -333,48 +333,48 @@ func (s *States) periods(kind ChangeKind, name string) []changePeriod {
 }
 
 // ProbeGap is an interval in which a probe sent no requests, because its machine was off or paused.
-type Silence struct {
+type ProbeGap struct {
 	Period
 	Cause hardware.FaultKind // FaultPoweredOff or FaultMachinePaused
 }
 
 // ProbeGaps returns the intervals in which a probe sent no requests, in order.
-func (r *Run) Silences(t *runner.TrafficResult) []Silence {
-	var all []Silence
+func (r *RunRecord) ProbeGaps(t *runner.TrafficResult) []ProbeGap {
+	var all []ProbeGap
 	states := r.States()
 	for _, p := range states.periods(PowerChange, t.From) {
 		if p.State == MachineDown {
-			all = append(all, Silence{Period{p.From, p.To, "has no power"}, hardware.FaultPoweredOff})
+			all = append(all, ProbeGap{Period{p.From, p.To, "has no power"}, hardware.FaultPoweredOff})
 		}
 	}
 	for _, p := range states.periods(FaultChange, t.From) {
 		if p.Faults.Has(hardware.FaultMachinePaused) {
-			all = append(all, Silence{Period{p.From, p.To, "stands still"}, hardware.FaultMachinePaused})
+			all = append(all, ProbeGap{Period{p.From, p.To, "stands still"}, hardware.FaultMachinePaused})
 		}
 	}
-	slices.SortFunc(all, func(a, b Silence) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(all, func(a, b ProbeGap) int { return cmp.Compare(a.From, b.From) })
 	return all
 }
 
 // NodeWait is a timeout that the control plane waited out before it marked a node NotReady or evicted its pods.
-type Wait struct {
+type NodeWait struct {
 	Node, Setting string
 	Period
 }
 
 // NodeWaits returns the run's node timeouts in the order in which they expired.
-func (r *Run) NodeWaits() (all []Wait) {
-	m, known := remember(r), map[string]time.Duration{}
-	for e := range each(r.Trace) {
-		lost := e.Reason == "NodeNotReady" && kind(e.Object) == "node"
-		since := r.event(e.Since)
-		if !lost && (e.Reason != "TaintManagerEviction" || e.How == cancelled) || e.Setting == "" || since == nil ||
+func (r *RunRecord) NodeWaits() (all []NodeWait) {
+	m, known := newRunIndex(r), map[string]time.Duration{}
+	for e := range pointersTo(r.Trace) {
+		lost := e.Reason == "NodeNotReady" && objectKind(e.Object) == "node"
+		since := r.eventByID(e.Since)
+		if !lost && (e.Reason != "TaintManagerEviction" || e.How == evictionCanceled) || e.Setting == "" || since == nil ||
 			e.T <= r.Start {
 			continue
 		}
-		node, from, to := onNode(m, e), max(m.since(m.counts(e, since)), 0), m.since(e.T)
+		node, from, to := nodeSubject(m, e), max(m.elapsed(m.waitStart(e, since)), 0), m.elapsed(e.T)
 		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
-			all = append(all, Wait{node, e.Setting, Period{from, to, Span((to - from).Round(time.Second))}})
+			all = append(all, NodeWait{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
 			known[node] = to
 		}
 	}
@@ -382,45 +382,45 @@ func (r *Run) NodeWaits() (all []Wait) {
 }
 
 // cronJobSuffix matches the timestamp, in minutes, that a CronJob appends to the name of each Job.
-var jobTime = regexp.MustCompile(`-\d{8}$`)
+var cronJobSuffix = regexp.MustCompile(`-\d{8}$`)
 
 // TopLevelWorkload returns the name of the pod's workload, or of the CronJob if a CronJob created the pod's Job.
-func (p *PodLife) Family() string {
-	if kind(p.Owner) == "job" {
-		return jobTime.ReplaceAllString(p.Workload, "")
+func (p *PodLife) TopLevelWorkload() string {
+	if objectKind(p.Owner) == "job" {
+		return cronJobSuffix.ReplaceAllString(p.Workload, "")
 	}
 	return p.Workload
 }
 
 // ReplacedPods maps the name of each replacement pod to the name of the pod that it replaced.
-func (r *Run) Replaced() map[string]string {
+func (r *RunRecord) ReplacedPods() map[string]string {
 	names := map[string]string{}
-	for p, old := range remember(r).replaces { // any order: each pod sets its own map entry
-		names[p.Name] = short(old.Name)
+	for p, old := range newRunIndex(r).replaces { // any order: each pod sets its own map entry
+		names[p.Name] = baseName(old.Name)
 	}
 	return names
 }
 
 // DescribeCluster summarizes a cluster spec, as in "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c".
-func Describe(c *spec.Cluster) string {
-	planes, workers := Count(c.ControlPlanes, "control plane node"), Count(len(c.Workers), "worker")
+func DescribeCluster(c *spec.ClusterSpec) string {
+	planes, workers := CountNoun(c.ControlPlanes, "control plane node"), CountNoun(len(c.Workers), "worker")
 	switch {
 	case c.Topology == spec.External:
-		planes += ", " + Count(c.Etcd, "etcd machine")
+		planes += ", " + CountNoun(c.Etcd, "etcd machine")
 	case c.ControlPlanes > 1:
-		planes = Count(c.ControlPlanes, "stacked control plane node")
+		planes = CountNoun(c.ControlPlanes, "stacked control plane node")
 	}
 	if len(c.Zones) > 0 {
-		workers += Say(len(c.Zones), " in {zone|zones} ") + strings.Join(c.Zones, " ")
+		workers += Inflect(len(c.Zones), " in {zone|zones} ") + strings.Join(c.Zones, " ")
 	}
 	if c.Install == spec.Systemd {
 		workers += ", systemd"
 	}
 	if c.Load.Nodes > 0 {
-		workers += ", the load of " + Count(c.Load.Nodes, "node")
+		workers += ", the load of " + CountNoun(c.Load.Nodes, "node")
 	}
 	if c.Load.Writes > 0 {
-		workers += fmt.Sprintf(", %s a second", Count(c.Load.Writes, "extra write"))
+		workers += fmt.Sprintf(", %s a second", CountNoun(c.Load.Writes, "extra write"))
 	}
 	release := c.Kubernetes
 	if r, err := api.ParseRelease(release); err == nil && r.Patch != 0 { // show the full version: v1.28 stands for v1.28.5
@@ -431,7 +431,7 @@ func Describe(c *spec.Cluster) string {
 
 // Simulate runs a scenario with the given seed. An error means that ksim could not run it, not that an expectation
 // failed.
-func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
+func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, error) {
 	began := time.Now()
 	o.Seed = &seed
 	r, err := runner.NewRun(s, o)
@@ -440,7 +440,7 @@ func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 	}
 	defer r.Kernel.Close()
 	err = r.Prepare()
-	result := r.GiveUp(err) // nil if the run started, or if the error is internal to ksim
+	result := r.SetupFailureResult(err) // nil if the run started, or if the error is internal to ksim
 	if err != nil && result == nil {
 		return nil, err
 	}
@@ -453,7 +453,7 @@ func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 	if result == nil {
 		result = r.Finish()
 	}
-	run := Of(r, result, recorder)
+	run := NewRunRecord(r, result, recorder)
 	if o.AllEvents {
 		run.Trace = r.Kernel.Trace().Events()
 	}
@@ -462,24 +462,24 @@ func Play(s *scenario.Scenario, seed uint64, o runner.Options) (*Run, error) {
 }
 
 // NewRunRecord returns the record of a run, or of its latest part, with the events that the timeline needs.
-func Of(r *runner.Run, result *runner.Result, recorder *Recorder) *Run {
+func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Recorder) *RunRecord {
 	s := r.Scenario
-	run := &Run{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.Is(s),
-		Kubernetes: s.Spec.Kubernetes, Cluster: Describe(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
+	run := &RunRecord{Name: s.Name, Title: s.Title, Level: s.Level, Lesson: s.Lesson, Drill: drill.IsDrill(s),
+		Kubernetes: s.Spec.Kubernetes, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
 		Passed: result.Verdict != runner.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
-		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().Told(), Log: r.Kernel.Trace(), Result: result}
+		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().StoryEvents(), Log: r.Kernel.Trace(), Result: result}
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // cloned because Sanitize modifies them
-	run.Unjudged = !s.Judged()
-	run.Changed = s.ChangesText()
+	run.Unjudged = !s.ChecksExpectations()
+	run.Changed = s.FormatOverrides()
 	run.Remarks = slices.Clone(s.Remarks)
 	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
-	run.Notes = upTo(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
+	run.Notes = takeUntil(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
 	recorder.Fill(run)
 	return run
 }
 
 // DescribeProbe describes what a probe sends, as in "requests to the Service web from worker-2, 5 a second".
-func Sends(t *runner.TrafficResult) string {
+func DescribeProbe(t *runner.TrafficResult) string {
 	what := cmp.Or(map[string]string{"write": "writes to the API", "read": "reads from the API",
 		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must get a node",
 		"heartbeat": "checks that every worker's heartbeats reach the API"}[t.API],

@@ -22,97 +22,97 @@ type Line struct {
 
 // Scene is one timeline entry: related events about one subject at about the same time.
 type Scene struct {
-	T     time.Duration // time since the scenario started
-	Who   string
-	Act   bool               // the scene is a scenario step or user command
-	Note  bool               // the scene is a note by the scenario's author
-	Step  *runner.StepResult // the step that the scene shows, if Act is set
-	Lines []Line
+	T      time.Duration // time since the scenario started
+	Who    string
+	Act    bool               // the scene is a scenario step or user command
+	IsNote bool               // the scene is a note by the scenario's author
+	Step   *runner.StepResult // the step that the scene shows, if Act is set
+	Lines  []Line
 
-	topic  *topic
-	events []*sim.Event // the events shown in this scene, in order
-	joined []string     // all subjects, if several scenes were merged into this one
+	topic          *topic
+	events         []*sim.Event // the events shown in this scene, in order
+	mergedSubjects []string     // all subjects, if several scenes were merged into this one
 }
 
 // subjects returns the subjects of the scene.
-func (s *Scene) all() []string {
-	if s.joined != nil {
-		return s.joined
+func (s *Scene) subjects() []string {
+	if s.mergedSubjects != nil {
+		return s.mergedSubjects
 	}
 	return []string{s.Who}
 }
 
 // lastEventTime returns the time of the scene's last event.
-func (s *Scene) last() sim.Time { return s.events[len(s.events)-1].T }
+func (s *Scene) lastEventTime() sim.Time { return s.events[len(s.events)-1].T }
 
 // BuildScenes groups a run's events into scenes in chronological order, and generates the text of each.
-func Tell(run *Run) []Scene {
-	m, done := remember(run), acts{typed: map[sim.EventID]*Scene{}}
-	for step := range each(run.Steps) {
+func BuildScenes(run *RunRecord) []Scene {
+	m, done := newRunIndex(run), actionScenes{byEvent: map[sim.EventID]*Scene{}}
+	for step := range pointersTo(run.Steps) {
 		s := &Scene{T: step.T, Act: true, Step: step}
 		if step.Failed != "" {
-			s.Lines = []Line{{Loss, step.Failed}}
+			s.Lines = []Line{{ToneFailure, step.Failed}}
 		}
-		done.scenes, done.typed[step.Event] = append(done.scenes, s), s
+		done.scenes, done.byEvent[step.Event] = append(done.scenes, s), s
 	}
-	gathered := gather(m, &done)
-	scenes := slices.Concat(done.scenes, gathered, spells(m))
+	gathered := groupEvents(m, &done)
+	scenes := slices.Concat(done.scenes, gathered, outageScenes(m))
 	for _, n := range run.Notes {
-		scenes = append(scenes, &Scene{T: n.At, Who: "note", Note: true, topic: &given, Lines: []Line{{Strong, n.Text}}})
+		scenes = append(scenes, &Scene{T: n.At, Who: "note", IsNote: true, topic: &noteTopic, Lines: []Line{{ToneStrong, n.Text}}})
 	}
-	inOrder(scenes)
-	scenes = together(scenes, run.From)
+	sortScenes(scenes)
+	scenes = mergeSimilarScenes(scenes, run.From)
 	for _, s := range scenes {
 		if s.Act {
-			s.Lines = append(s.Lines, effects(s)...)
+			s.Lines = append(s.Lines, describeEffects(s)...)
 			if run.Unjudged {
 				nameAfterFault(s)
 			}
-		} else if s.topic.tell != nil {
-			s.Lines = s.topic.tell(m, s)
+		} else if s.topic.describe != nil {
+			s.Lines = s.topic.describe(m, s)
 		}
 	}
-	crowds(scenes)
-	var told []Scene
+	collapseSimilarScenes(scenes)
+	var visible []Scene
 	for _, s := range scenes {
 		if s.Act || len(s.Lines) > 0 {
-			told = append(told, *s)
+			visible = append(visible, *s)
 		}
 	}
-	return slices.DeleteFunc(explained(run, told), func(s Scene) bool { return s.T < run.From })
+	return slices.DeleteFunc(addGlossaryNotes(run, visible), func(s Scene) bool { return s.T < run.From })
 }
 
 // groupEvents groups related events into scenes. Events that belong to a step are attached to that step's scene
 // instead.
-func gather(m *memory, done *acts) (scenes []*Scene) {
-	events := append(slices.Collect(m.events()), m.unsaid()...)
+func groupEvents(m *runIndex, done *actionScenes) (scenes []*Scene) {
+	events := append(slices.Collect(m.storyEvents()), m.syntheticEvents()...)
 	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
-	open := map[string]*Scene{} // latest scene by topic and subject
-	told := map[string]*Scene{} // scene by message text, so that repeats join the same scene
+	open := map[string]*Scene{}      // latest scene by topic and subject
+	byMessage := map[string]*Scene{} // scene by message text, so that repeats join the same scene
 	for _, e := range events {
 		if e.Reason == "Step" { // After each step, recurring events are reported again.
-			clear(told)
+			clear(byMessage)
 		}
-		now := m.since(e.T)
-		if done.take(e, now) || m.leftOut(e) {
+		now := m.elapsed(e.T)
+		if done.attach(e, now) || m.isOmitted(e) {
 			continue
 		}
 		t := topicOf(e)
 		who, said := t.subject(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
-		if t == &plain || t == &podLife { // these topics have recurring events, such as a crash-looping container or a flapping service
-			said = of + e.Object + timestamp.ReplaceAllString(sentence(e), "")
+		if t == &defaultTopic || t == &podLifecycleTopic { // these topics have recurring events, such as a crash-looping container or a flapping service
+			said = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
 		}
-		s := told[said]
-		if s == nil || e.T.Sub(s.last()) > loopWindow {
+		s := byMessage[said]
+		if s == nil || e.T.Sub(s.lastEventTime()) > loopWindow {
 			s = open[of]
-			if s == nil || e.T.Sub(s.last()) > t.window || said != "" && now-s.T > t.window {
+			if s == nil || e.T.Sub(s.lastEventTime()) > t.window || said != "" && now-s.T > t.window {
 				s = &Scene{T: now, Who: who, topic: t}
 				open[of] = s
 				scenes = append(scenes, s)
 			}
 			if said != "" {
-				told[said] = s
+				byMessage[said] = s
 			}
 		}
 		s.events = append(s.events, e)
@@ -120,8 +120,8 @@ func gather(m *memory, done *acts) (scenes []*Scene) {
 	return scenes
 }
 
-// timestamp matches the times in a program's message, which make each repetition of an error look new.
-var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
+// timestampPattern matches the times in a program's message, which make each repetition of an error look new.
+var timestampPattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 
 // loopWindow is the longest gap after which an event still counts as a repeat. The maximum backoff for containers and
 // image pulls is five minutes.
@@ -129,10 +129,10 @@ const loopWindow = 330 * time.Second
 
 // syntheticEvents derives events that the trace lacks from the recorded state: pods removed long after they were marked
 // for deletion, and machine failures that went undetected because no controller manager was active.
-func (m *memory) unsaid() []*sim.Event {
+func (m *runIndex) syntheticEvents() []*sim.Event {
 	var all []*sim.Event
 	for _, p := range m.run.Pods {
-		if how := m.ending(p); how != "" {
+		if how := m.removalVariant(p); how != "" {
 			all = append(all, &sim.Event{T: p.Gone, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
 				Details: sim.Details{How: how}})
 		}
@@ -140,8 +140,8 @@ func (m *memory) unsaid() []*sim.Event {
 	const soon = 2 * time.Minute // A heuristic: longer than any usual grace period.
 	for _, c := range m.run.Changes {
 		later := c.T.Add(soon)
-		if c.Kind == PowerChange && c.State == MachineDown && c.T > m.run.Start && m.since(later) <= m.run.Duration &&
-			!m.powered(c.Name, later) && m.At(NodeChange, c.Name, later).State == NodeReady &&
+		if c.Kind == PowerChange && c.State == MachineDown && c.T > m.run.Start && m.elapsed(later) <= m.run.Duration &&
+			!m.isPoweredOn(c.Name, later) && m.At(NodeChange, c.Name, later).State == NodeReady &&
 			m.At(LeaderChange, "kube-controller-manager", later).Leaderless() {
 			all = append(all, &sim.Event{T: c.T.Add(time.Minute), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
 		}
@@ -151,28 +151,28 @@ func (m *memory) unsaid() []*sim.Event {
 
 // removalVariant returns the phrases.yaml variant that describes how a pod was removed. It returns "" if the pod still
 // exists or was removed promptly.
-func (m *memory) ending(p *PodLife) string {
+func (m *runIndex) removalVariant(p *PodLife) string {
 	returns := func(o *PodLife) bool { // a static pod is recreated when its manifest changes
-		return o.Name == p.Name && o.Created >= p.Gone && o.Created.Sub(p.Gone) < time.Minute
+		return o.Name == p.Name && o.CreatedAt >= p.Gone && o.CreatedAt.Sub(p.Gone) < time.Minute
 	}
 	took := p.Gone.Sub(p.Marked)
 	switch {
-	case p.Gone == never:
+	case p.Gone == neverHappened:
 		return ""
-	case kind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.run.Pods, returns)):
+	case objectKind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.run.Pods, returns)):
 		return ""
-	case kind(p.Owner) == "node":
+	case objectKind(p.Owner) == "node":
 		return "Withdrawn"
-	case p.Marked == never, took < time.Minute && m.At(NodeChange, p.Node, p.Marked).State != NodeUnknown,
-		m.said("DeletionByPodGC", p.Name) != nil: // the garbage collector's event is reported separately
+	case p.Marked == neverHappened, took < time.Minute && m.At(NodeChange, p.Node, p.Marked).State != NodeUnknown,
+		m.eventsFor("DeletionByPodGC", p.Name) != nil: // the garbage collector's event is reported separately
 		return ""
-	case !m.powered(p.Node, p.Gone):
+	case !m.isPoweredOn(p.Node, p.Gone):
 		return "Erased"
 	case p.Running:
 		return "Forced"
-	case m.said("PodGone", p.Name) == nil && took >= time.Minute:
+	case m.eventsFor("PodGone", p.Name) == nil && took >= time.Minute:
 		return "Late"
-	case p.Ready != never && !m.wasOff(p.Node, p.Scheduled, p.Gone):
+	case p.ReadyAt != neverHappened && !m.wasOff(p.Node, p.ScheduledAt, p.Gone):
 		return "Stopped"
 	}
 	return "Confirmed"
@@ -180,7 +180,7 @@ func (m *memory) ending(p *PodLife) string {
 
 // removedByKubelet reports whether the pod's own kubelet deleted the pod object. If anyone else deletes a mirror pod,
 // the static pod keeps running.
-func (m *memory) removedByKubelet(p *PodLife) bool {
+func (m *runIndex) removedByKubelet(p *PodLife) bool {
 	const near = time.Second // A heuristic: longer than the latency of an API write.
 	log := m.run.Log
 	if log == nil {
@@ -196,33 +196,33 @@ func (m *memory) removedByKubelet(p *PodLife) bool {
 }
 
 // isOmitted reports whether an event is left out of the timeline, because it is unimportant or covered by others.
-func (m *memory) leftOut(e *sim.Event) bool {
+func (m *runIndex) isOmitted(e *sim.Event) bool {
 	return e.Reason == "PodGone" && len(m.run.Pods) > 0 || // syntheticEvents reports pod removal in more detail
-		e.Reason == "Started" && len(m.said("ContainerDied", e.Object)) > 2 || // in a crash loop, every exit is followed by a start
-		e.Reason == "LeaderElection" && e.How == "Released" && !m.idle(e) ||
+		e.Reason == "Started" && len(m.eventsFor("ContainerDied", e.Object)) > 2 || // in a crash loop, every exit is followed by a start
+		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableTakeover(e) ||
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
-		m.failsAgain(e) || m.healed(e) || m.renewing(e) || topicOf(e) == &podLife && m.arriving(e)
+		m.isRepeatedFailure(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) || topicOf(e) == &podLifecycleTopic && m.isStartupEvent(e)
 }
 
 // isHealthCheckEvent reports whether an event belongs to a probe, or is a non-failure event of kubeadm's pre-upgrade
 // health check Job. Probes report their own failures.
-func healthCheck(e *sim.Event) bool {
-	return ofProbe(e.Object) || namespace(e.Object) == "kube-system" && toneOf(e) != Loss &&
-		strings.HasPrefix(short(e.Object), "upgrade-health-check-")
+func isHealthCheckEvent(e *sim.Event) bool {
+	return isProbeObject(e.Object) || objectNamespace(e.Object) == "kube-system" && toneOf(e) != ToneFailure &&
+		strings.HasPrefix(baseName(e.Object), "upgrade-health-check-")
 }
 
 // isProbeObject reports whether an object was created by a probe.
-func ofProbe(object string) bool {
-	return namespace(object) == "kube-system" && strings.HasPrefix(short(object), "probe-")
+func isProbeObject(object string) bool {
+	return objectNamespace(object) == "kube-system" && strings.HasPrefix(baseName(object), "probe-")
 }
 
 // sortScenes sorts scenes by time. A step comes before its effects but after the condition that it waited for, even
 // though that condition's event is emitted slightly later.
-func inOrder(scenes []*Scene) {
+func sortScenes(scenes []*Scene) {
 	const moment = 100 * time.Millisecond // A heuristic: the delay between a write and the event that reports it.
 	slices.SortStableFunc(scenes, func(a, b *Scene) int {
 		// Step times have only microsecond precision.
-		return cmp.Or(cmp.Compare(a.T.Round(time.Microsecond), b.T.Round(time.Microsecond)), actsFirst(a.Act, b.Act),
+		return cmp.Or(cmp.Compare(a.T.Round(time.Microsecond), b.T.Round(time.Microsecond)), actionsFirst(a.Act, b.Act),
 			cmp.Compare(a.T, b.T))
 	})
 	for i, step := range scenes {
@@ -233,7 +233,7 @@ func inOrder(scenes []*Scene) {
 }
 
 // actionsFirst is a comparison function that orders steps and user commands before other entries.
-func actsFirst(a, b bool) int {
+func actionsFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -249,33 +249,33 @@ func (s *Scene) precedes(step *Scene) bool {
 }
 
 // actionScenes holds the scenes of steps, both in order and indexed by the event that started them.
-type acts struct {
-	scenes []*Scene // includes scenes for faults that a script injects after a delay, as in a loop with sleep
-	typed  map[sim.EventID]*Scene
-	last   *Scene // the scene that most recently received an event
+type actionScenes struct {
+	scenes  []*Scene // includes scenes for faults that a script injects after a delay, as in a loop with sleep
+	byEvent map[sim.EventID]*Scene
+	last    *Scene // the scene that most recently received an event
 }
 
 // attach adds a command or fault event to the scene of the step that caused it, and reports whether it consumed the
 // event.
-func (a *acts) take(e *sim.Event, t time.Duration) bool {
-	act := a.typed[e.Cause]
+func (a *actionScenes) attach(e *sim.Event, t time.Duration) bool {
+	act := a.byEvent[e.Cause]
 	switch {
 	case e.Reason == "Command":
-		if act != nil && t-act.T >= sameAct {
+		if act != nil && t-act.T >= sameActionWindow {
 			act = &Scene{T: t, Act: true, Step: &runner.StepResult{Command: e.Message, T: t, Ended: t}}
 		}
-		a.typed[e.Seq] = act
+		a.byEvent[e.Seq] = act
 		return true
-	case e.Reason == "ClientRequest" && a.typed[e.Since] != nil:
-		act = a.typed[e.Since]
+	case e.Reason == "ClientRequest" && a.byEvent[e.Since] != nil:
+		act = a.byEvent[e.Since]
 	case e.Reason == "ClientRequest":
 		act = &Scene{T: t, Act: true, Step: &runner.StepResult{Command: e.Name, T: t, Ended: t}}
-		a.typed[e.Seq] = act
+		a.byEvent[e.Seq] = act
 	case e.Reason == "Step":
-		act = a.typed[e.Seq]
+		act = a.byEvent[e.Seq]
 	case e.Level != sim.Fault:
 		return false
-	case act == nil && a.last != nil && t-a.last.T < sameAct: // one command can cause a chain of fault events
+	case act == nil && a.last != nil && t-a.last.T < sameActionWindow: // one command can cause a chain of fault events
 		act = a.last
 	}
 	if act == nil {
@@ -290,39 +290,39 @@ func (a *acts) take(e *sim.Event, t time.Duration) bool {
 
 // sameActionWindow is how soon after a command a fault must occur to be attributed to it. A heuristic: scripts that
 // sleep do so for longer.
-const sameAct = time.Second
+const sameActionWindow = time.Second
 
 // describeEffects lists the machines that a command affected, if the command does not name them, as in "fault crash
 // etcd/leader". Machines with the same fault share a line.
-func effects(act *Scene) []Line {
+func describeEffects(act *Scene) []Line {
 	if n := len(act.events); n > 1 && act.events[0].Reason == "ClientRequest" {
-		return []Line{{Explain, "and " + Count(n-1, "more change")}}
+		return []Line{{ToneDetail, "and " + CountNoun(n-1, "more change")}}
 	}
 	words := strings.FieldsFunc(act.Step.Command, func(r rune) bool { return strings.ContainsRune(" ,;\n", r) })
-	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, short(e.Object)) }
+	unnamed := func(e *sim.Event) bool { return isMachineFault(e) && !slices.Contains(words, baseName(e.Object)) }
 	if !slices.ContainsFunc(act.events, unnamed) {
 		return nil
 	}
 	return faultLines(act)
 }
 
-func isMachineFault(e *sim.Event) bool { return e.Message != "" && kind(e.Object) == "machine" }
+func isMachineFault(e *sim.Event) bool { return e.Message != "" && objectKind(e.Object) == "machine" }
 
 // faultLines describes the faults that a step injected into machines, as in "cp-2 and cp-3 lose power".
 func faultLines(act *Scene) []Line {
-	var done groups[string]
-	for _, e := range only(act.events, isMachineFault) {
-		machine := short(e.Object)
-		what, its := strings.CutPrefix(sentence(e), machine+" ")
+	var done nameGroups[string]
+	for _, e := range filter(act.events, isMachineFault) {
+		machine := baseName(e.Object)
+		what, its := strings.CutPrefix(eventSentence(e), machine+" ")
 		if !its || e.Reason == "NetworkPartitioned" { // a partition has the same message for every machine
-			what, machine = sentence(e), ""
+			what, machine = eventSentence(e), ""
 		}
 		done.add(what, machine)
 	}
 	var lines []Line
 	for _, g := range done {
-		what := agree(max(len(g.names), 1), g.key)
-		lines = append(lines, Line{Act, strings.TrimSpace(Names(g.names) + " " + what)})
+		what := conjugate(max(len(g.names), 1), g.key)
+		lines = append(lines, Line{ToneAction, strings.TrimSpace(JoinNames(g.names) + " " + what)})
 	}
 	return lines
 }
@@ -341,7 +341,7 @@ func nameAfterFault(act *Scene) {
 }
 
 // findEvent returns the scene's first event with the given reason, or nil.
-func (s *Scene) find(reason string) *sim.Event {
+func (s *Scene) findEvent(reason string) *sim.Event {
 	for _, e := range s.events {
 		if e.Reason == reason {
 			return e
@@ -352,37 +352,37 @@ func (s *Scene) find(reason string) *sim.Event {
 
 // mergeSimilarScenes merges scenes that report the same thing about different nodes or probes at about the same time.
 // It never merges across the time from.
-func together(scenes []*Scene, from time.Duration) []*Scene {
+func mergeSimilarScenes(scenes []*Scene, from time.Duration) []*Scene {
 	const near = 15 * time.Second // A heuristic: one heartbeat interval plus one node monitor period.
 	first := map[string]*Scene{}
 	return slices.DeleteFunc(scenes, func(s *Scene) bool {
 		if s.Act {
 			clear(first)
 		}
-		says := s.says()
+		says := s.mergeKey()
 		f := first[says]
 		if says == "" || f == nil || s.T-f.T >= near || f.T < from && s.T >= from {
 			first[says] = s
 			return false
 		}
 		f.events = append(f.events, s.events...)
-		if !slices.Contains(f.all(), s.Who) {
-			f.joined = append(f.all(), s.Who)
-			f.Who = strings.ReplaceAll(Names(f.joined), " and ", ", ")
+		if !slices.Contains(f.subjects(), s.Who) {
+			f.mergedSubjects = append(f.subjects(), s.Who)
+			f.Who = strings.ReplaceAll(JoinNames(f.mergedSubjects), " and ", ", ")
 		}
-		if n := len(f.joined); n >= manyAlike {
-			f.Who = Count(n, f.topic.each)
+		if n := len(f.mergedSubjects); n >= collapseThreshold {
+			f.Who = CountNoun(n, f.topic.subjectNoun)
 		}
 		return true
 	})
 }
 
 // mergeKey returns the scene's content without its subject, or "" if the scene cannot be merged with others.
-func (s *Scene) says() string {
+func (s *Scene) mergeKey() string {
 	switch s.topic {
-	case &traffic:
-		return fmt.Sprint(Clock(s.T), s.Lines)
-	case &nodeLost, &podEnd:
+	case &trafficTopic:
+		return fmt.Sprint(FormatClock(s.T), s.Lines)
+	case &nodeLostTopic, &podRemovedTopic:
 		var said []string
 		for _, e := range s.events {
 			said = append(said, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
@@ -394,10 +394,10 @@ func (s *Scene) says() string {
 
 // collapseThreshold is the number of similar scenes from which only the first is shown. A heuristic: a zone of a small
 // cluster is still listed node by node.
-const manyAlike = 10
+const collapseThreshold = 10
 
 // collapseSimilarScenes keeps only the first of many similar scenes between two steps, and adds a summary of the rest.
-func crowds(scenes []*Scene) {
+func collapseSimilarScenes(scenes []*Scene) {
 	type crowd struct {
 		topic *topic
 		tone  Tone
@@ -407,41 +407,41 @@ func crowds(scenes []*Scene) {
 	for _, s := range scenes {
 		if s.Act {
 			acts++
-		} else if s.topic.each != "" && len(s.Lines) > 0 {
+		} else if s.topic.subjectNoun != "" && len(s.Lines) > 0 {
 			of := crowd{s.topic, s.Lines[0].Tone, acts}
 			crowds[of] = append(crowds[of], s)
 		}
 	}
 	for _, all := range crowds { // any order: each group has its own scenes
-		if len(all) < manyAlike {
+		if len(all) < collapseThreshold {
 			continue
 		}
 		for _, s := range all[1:] {
 			s.Lines = nil
 		}
-		all[0].Lines = append(all[0].Lines, Line{Explain, likewise(all)})
+		all[0].Lines = append(all[0].Lines, Line{ToneDetail, summarizeCollapsed(all)})
 	}
 }
 
 // summarizeCollapsed says how many similar scenes followed the first one, and until when.
-func likewise(all []*Scene) string {
+func summarizeCollapsed(all []*Scene) string {
 	subjects, pods := map[string]bool{}, map[string]bool{}
 	for _, s := range all {
-		for _, who := range s.all() {
+		for _, who := range s.subjects() {
 			subjects[who] = true
 		}
 		for _, e := range s.events {
 			pods[e.Object], pods[e.Related] = true, true
 		}
 	}
-	maps.DeleteFunc(pods, func(object string, _ bool) bool { return kind(object) != "pod" })
+	maps.DeleteFunc(pods, func(object string, _ bool) bool { return objectKind(object) != "pod" })
 	text := "and so on"
-	if others := len(subjects) - len(all[0].all()); others > 0 {
-		text = "and the same for " + Count(others, "more "+all[0].topic.each)
+	if others := len(subjects) - len(all[0].subjects()); others > 0 {
+		text = "and the same for " + CountNoun(others, "more "+all[0].topic.subjectNoun)
 	}
-	text += " until " + Clock(all[len(all)-1].T)
+	text += " until " + FormatClock(all[len(all)-1].T)
 	if n := len(pods); n > 0 {
-		text += ", " + Count(n, "pod") + " in all"
+		text += ", " + CountNoun(n, "pod") + " in all"
 	}
 	return text
 }

@@ -14,9 +14,9 @@ import (
 
 // DecisiveSettings returns the names of the settings that determined the timing of a timeline event, in order of first
 // use.
-func (r *Run) DecisiveSettings() []string {
+func (r *RunRecord) DecisiveSettings() []string {
 	var names []string
-	for e := range each(r.Trace) {
+	for e := range pointersTo(r.Trace) {
 		if e.Setting == "" || e.Level < sim.Story || e.T < r.Start {
 			continue
 		}
@@ -30,7 +30,7 @@ func (r *Run) DecisiveSettings() []string {
 }
 
 // WriteSettings writes a table of the settings that affect a scenario, followed by how to change them.
-func WriteSettings(w io.Writer, run *Run, settings []scenario.Setting, style Style) {
+func WriteSettings(w io.Writer, run *RunRecord, settings []scenario.Setting, style Style) {
 	page := layout.Page{Writer: w, Width: style.Width}
 	rows := [][]string{{"SETTING", "VALUE", "MEANING"}}
 	for _, s := range settings {
@@ -44,7 +44,7 @@ func WriteSettings(w io.Writer, run *Run, settings []scenario.Setting, style Sty
 		rows = append(rows, []string{printable.Line(s.Name), value, s.Description})
 	}
 	page.Table(rows)
-	page.Say("\n--set also takes any other field of cluster:, such as disk.fsync, and any flag of a component.")
+	page.Print("\n--set also takes any other field of cluster:, such as disk.fsync, and any flag of a component.")
 	if run.Suggestion != "" {
 		fmt.Fprintf(w, "For example:  %s\n", run.Suggestion)
 	}

@@ -21,16 +21,16 @@ var update = flag.Bool("update", false, "write the golden files anew; read the d
 
 // nodeFailureRun returns a hand-built run in which a worker loses power, its pods are replaced, and it comes back
 // empty.
-func nodeFailure() *Run {
+func nodeFailureRun() *RunRecord {
 	web := func(name, node string) *PodLife {
 		return &PodLife{Name: "pod/default/web-7c9d-" + name, Node: node, Owner: "replicaset/default/web-7c9d",
-			Workload: "web", Unreachable: 300 * time.Second}
+			Workload: "web", UnreachableToleration: 300 * time.Second}
 	}
 	agent := func(name, node string) *PodLife {
 		return &PodLife{Name: "pod/default/agent-" + name, Node: node, Owner: "daemonset/default/agent",
-			Workload: "agent", Unreachable: forever}
+			Workload: "agent", UnreachableToleration: tolerateForever}
 	}
-	run := &Run{
+	run := &RunRecord{
 		Name: "node-failure", Title: "A worker dies; six minutes later its pods are replaced elsewhere",
 		Level: "beginner", Seed: 1,
 		Cluster: "v1.36, 3 stacked control plane nodes, 4 workers in zones a b c",
@@ -39,7 +39,7 @@ func nodeFailure() *Run {
 		Before: &Snapshot{Etcd: truth.Etcd{Leader: "cp-2"}},
 		Pods: []*PodLife{web("x2k9p", "worker-1"), web("aaaaa", "worker-2"), web("bbbbb", "worker-3"),
 			web("ccccc", "worker-4"), {Name: "pod/default/lonely", Node: "worker-1", Workload: "lonely",
-				Unreachable: 300 * time.Second},
+				UnreachableToleration: 300 * time.Second},
 			agent("k4f2z", "worker-1"), agent("22222", "worker-2"), agent("33333", "worker-3"),
 			agent("44444", "worker-4")},
 		Steps: []runner.StepResult{{Name: "worker-1 loses power", Command: "fault crash worker-1", T: time.Minute},
@@ -52,14 +52,14 @@ func nodeFailure() *Run {
 	}
 	at := func(t time.Duration) sim.Time { return run.Start.Add(t) }
 	for _, p := range run.Pods {
-		p.Created, p.Scheduled, p.Ready, p.Marked, p.Gone = run.Start, run.Start, run.Start, never, never
-		if name := short(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
+		p.CreatedAt, p.ScheduledAt, p.ReadyAt, p.Marked, p.Gone = run.Start, run.Start, run.Start, neverHappened, neverHappened
+		if name := baseName(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
 			p.Marked, p.Gone = at(410100*time.Millisecond), at(512*time.Second)
 		}
 	}
 	anew := web("q8s4n", "worker-3")
-	anew.Created, anew.Scheduled = at(410120*time.Millisecond), at(410200*time.Millisecond)
-	anew.Ready, anew.Marked, anew.Gone = at(412*time.Second), never, never
+	anew.CreatedAt, anew.ScheduledAt = at(410120*time.Millisecond), at(410200*time.Millisecond)
+	anew.ReadyAt, anew.Marked, anew.Gone = at(412*time.Second), neverHappened, neverHappened
 	run.Pods = append(run.Pods, anew)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
 		run.Changes = append(run.Changes, Change{T: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
@@ -129,12 +129,12 @@ func nodeFailure() *Run {
 }
 
 // TestNodeFailureReportMatchesGolden checks the full report at several widths, with and without color.
-func TestStoryOfANodeFailure(t *testing.T) {
+func TestNodeFailureReportMatchesGolden(t *testing.T) {
 	for name, style := range map[string]Style{"node-failure.txt": {Width: 80}, "node-failure-wide.txt": {Width: 120},
 		"node-failure-narrow.txt": {Width: 44}, "node-failure-color.txt": {Width: 80, Color: true}} {
 		var out bytes.Buffer
-		Text(&out, nodeFailure(), style)
-		golden(t, name, out.Bytes())
+		WriteText(&out, nodeFailureRun(), style)
+		assertGolden(t, name, out.Bytes())
 		if !style.Color {
 			for _, line := range bytes.Split(out.Bytes(), []byte("\n")) {
 				if !bytes.Contains(line, []byte("ksim why")) { // commands are never wrapped, so that they can be copied
@@ -148,15 +148,15 @@ func TestStoryOfANodeFailure(t *testing.T) {
 // TestWhyReachesTheFault checks the causal chain from a pod's deletion back to the power loss, including the waits in
 // between.
 func TestWhyReachesTheFault(t *testing.T) {
-	run := nodeFailure()
-	event, _ := lastAbout(run, []string{"pod/default/web-7c9d-x2k9p"}, 7*time.Minute)
+	run := nodeFailureRun()
+	event, _ := lastEventAbout(run, []string{"pod/default/web-7c9d-x2k9p"}, 7*time.Minute)
 	require.NotNil(t, event)
 	var out bytes.Buffer
-	WhyText(&out, run, Why(run, event.Seq, false), Style{Width: 80})
-	golden(t, "why.txt", out.Bytes())
+	WriteCausalChain(&out, run, CausalChain(run, event.Seq, false), Style{Width: 80})
+	assertGolden(t, "why.txt", out.Bytes())
 }
 
-func golden(t *testing.T, name string, got []byte) {
+func assertGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
@@ -170,73 +170,73 @@ func golden(t *testing.T, name string, got []byte) {
 
 // TestMatchObjectsAcceptsShortNames checks that an object can be named in full, without its namespace, by name alone,
 // or by a prefix.
-func TestFindSubjectIsLoose(t *testing.T) {
+func TestMatchObjectsAcceptsShortNames(t *testing.T) {
 	subjects := []string{"node/worker-1", "pod/default/web-1", "pod/default/web-10", "machine/worker-1"}
-	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("pod/default/web-1", subjects))
-	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("pod/web-1", subjects))
-	assert.Equal(t, []string{"pod/default/web-1"}, findSubject("web-1", subjects))
-	assert.Equal(t, []string{"pod/default/web-1", "pod/default/web-10"}, findSubject("pod/web", subjects))
-	assert.Equal(t, []string{"node/worker-1", "machine/worker-1"}, findSubject("worker-1", subjects))
-	assert.Empty(t, findSubject("db", subjects))
+	assert.Equal(t, []string{"pod/default/web-1"}, matchObjects("pod/default/web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1"}, matchObjects("pod/web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1"}, matchObjects("web-1", subjects))
+	assert.Equal(t, []string{"pod/default/web-1", "pod/default/web-10"}, matchObjects("pod/web", subjects))
+	assert.Equal(t, []string{"node/worker-1", "machine/worker-1"}, matchObjects("worker-1", subjects))
+	assert.Empty(t, matchObjects("db", subjects))
 }
 
-func TestSpansReadAsPeopleSayThem(t *testing.T) {
+func TestDurationsAndNamesAreHumanReadable(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		3 * time.Millisecond: "3 ms", 300 * time.Millisecond: "0.3 s", 50 * time.Second: "50 s",
 		50700 * time.Millisecond: "50.7 s", 300 * time.Second: "300 s", 350 * time.Second: "5 min 50 s",
 		12 * time.Minute: "12 min", 125 * time.Minute: "2 h 5 min"} {
-		assert.Equal(t, layout.Whole(want), Span(d))
+		assert.Equal(t, layout.NoBreak(want), FormatDuration(d))
 	}
-	assert.Equal(t, "worker-1..4", Names([]string{"worker-1", "worker-2", "worker-3", "worker-4"}))
-	assert.Equal(t, "worker-1, worker-2 and worker-4", Names([]string{"worker-1", "worker-2", "worker-4"}))
-	assert.Equal(t, "8,100", thousands(significant(8123)))
+	assert.Equal(t, "worker-1..4", JoinNames([]string{"worker-1", "worker-2", "worker-3", "worker-4"}))
+	assert.Equal(t, "worker-1, worker-2 and worker-4", JoinNames([]string{"worker-1", "worker-2", "worker-4"}))
+	assert.Equal(t, "8,100", formatThousands(roundDownToTwoDigits(8123)))
 }
 
-func TestAWorkloadWithoutPodsSaysWhatKeepsThemAway(t *testing.T) {
+func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
 	missing := Workload{Name: "web", Namespace: "default", Wanted: 2}
-	lines := Opening(&Run{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
+	lines := DescribeInitialState(&RunRecord{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
 		Trace: []sim.Event{{Seq: 1, Reason: "FailedCreate", Object: "replicaset/default/web-7c9d",
 			Message: `pods "web-" is forbidden: service account default/web not found`}}})
 	assert.Equal(t, []string{"etcd led by nobody, no active controller manager, no active scheduler",
 		`web 0/2; no pod can be created: pods "web-" is forbidden: service account default/web not found`}, lines)
 }
 
-func TestAPodThatIsReadyBeforeAnythingHappensNeedsNoReason(t *testing.T) {
+func TestPodReadyBeforeFirstStepOmitsWaitReason(t *testing.T) {
 	pod := &PodLife{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web", Node: "worker-1",
-		Waited: "container web is not ready", Ready: sim.Time(15 * time.Second)}
+		InitialWaitReason: "container web is not ready", ReadyAt: sim.Time(15 * time.Second)}
 	workloads := []Workload{{Name: "web", Namespace: "default", Wanted: 1}}
 	for first, want := range map[time.Duration]string{time.Minute: "web 0/1 on worker-1, ready at 0:15",
 		10 * time.Second: "web 0/1 on worker-1; 1 pod: container web is not ready"} {
-		lines := Opening(&Run{Duration: time.Hour, Steps: []runner.StepResult{{T: first}},
+		lines := DescribeInitialState(&RunRecord{Duration: time.Hour, Steps: []runner.StepResult{{T: first}},
 			Before: &Snapshot{Workloads: workloads}, Pods: []*PodLife{pod}})
 		assert.Equal(t, want, lines[len(lines)-1])
 	}
 }
 
-func TestAPodOfAStatefulSetFollowsItsNamesake(t *testing.T) {
+func TestStatefulSetPodReplacesPodWithSameName(t *testing.T) {
 	life := func(name string, created, marked time.Duration) *PodLife {
 		return &PodLife{Name: "pod/default/" + name, Owner: "statefulset/default/db",
-			Created: sim.Time(created), Marked: sim.Time(marked)}
+			CreatedAt: sim.Time(created), Marked: sim.Time(marked)}
 	}
 	first, second := life("db-0", 0, time.Minute), life("db-1", 0, 2*time.Minute)
 	anew := life("db-1", 3*time.Minute, time.Hour)
-	m := remember(&Run{Pods: []*PodLife{first, second, anew}})
+	m := newRunIndex(&RunRecord{Pods: []*PodLife{first, second, anew}})
 	assert.Same(t, second, m.replaces[anew])
 }
 
 func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
-	assert.Equal(t, "waits for its volume", agree(1, "waits for {its volume|their volumes}"))
-	assert.Equal(t, "wait for their volumes", agree(2, "waits for {its volume|their volumes}"))
-	assert.Equal(t, "are switched on again", agree(2, "is switched on again"))
-	assert.Equal(t, "2 pods are gone", Say(2, "{1 pod is|{n} pods are} gone"))
+	assert.Equal(t, "waits for its volume", conjugate(1, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "wait for their volumes", conjugate(2, "waits for {its volume|their volumes}"))
+	assert.Equal(t, "are switched on again", conjugate(2, "is switched on again"))
+	assert.Equal(t, "2 pods are gone", Inflect(2, "{1 pod is|{n} pods are} gone"))
 }
 
 // TestEtcdEventsKeepTheirOrder checks that a member that was elected and then stepped down is reported in that order.
-func TestEtcdIsToldInItsOrder(t *testing.T) {
+func TestEtcdEventsKeepTheirOrder(t *testing.T) {
 	event := func(reason, member, text string) *sim.Event {
 		return &sim.Event{Level: sim.Story, Reason: reason, Object: "etcdmember/" + member, Component: "etcd", Message: text}
 	}
-	lines := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: []*sim.Event{
+	lines := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: []*sim.Event{
 		event("SteppedDown", "cp-2", "cp-2 is no longer leader"), event("BecameLeader", "cp-1", ""),
 		event("SteppedDown", "cp-1", "cp-1 stepped down")}})
 	var texts []string
@@ -247,7 +247,7 @@ func TestEtcdIsToldInItsOrder(t *testing.T) {
 }
 
 // When all etcd members are stopped one after another, the last one's brief leadership is not reported.
-func TestStoppedMembersOfEtcdAreToldOnce(t *testing.T) {
+func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	events := func(reasons ...string) []*sim.Event { // arguments alternate between reason and member
 		var told []*sim.Event
 		for i := 0; i < len(reasons); i += 2 {
@@ -255,17 +255,17 @@ func TestStoppedMembersOfEtcdAreToldOnce(t *testing.T) {
 		}
 		return told
 	}
-	stopped := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: events("MemberStopped", "e1",
+	stopped := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: events("MemberStopped", "e1",
 		"SteppedDown", "e2", "BecameLeader", "e3", "MemberStopped", "e2", "MemberStopped", "e3")})
-	assert.Equal(t, []Line{{Loss, "e1..3 have stopped"}}, stopped)
-	started := tellEtcd(remember(&Run{}), &Scene{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
+	assert.Equal(t, []Line{{ToneFailure, "e1..3 have stopped"}}, stopped)
+	started := describeEtcd(newRunIndex(&RunRecord{}), &Scene{Who: "etcd", events: events("BecameLeader", "e1", "MemberReady", "e1",
 		"MemberReady", "e2", "MemberReady", "e3")})
-	assert.Equal(t, []Line{{Repair, "e1 is elected leader"}, {Repair, "e2 and e3 serve clients"}}, started)
+	assert.Equal(t, []Line{{ToneRecovery, "e1 is elected leader"}, {ToneRecovery, "e2 and e3 serve clients"}}, started)
 }
 
 // TestProcessFaultUsesMachineAsSubject checks the subject of a process fault. A line without a subject would seem to
 // belong to the line above.
-func TestAFaultOfAProcessIsToldOfItsMachine(t *testing.T) {
-	assert.Equal(t, "cp-2", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "process/cp-2/kube-scheduler"}))
-	assert.Equal(t, "", ofObject(nil, &sim.Event{Level: sim.Fault, Object: "network/zone-a"}), "it names all")
+func TestProcessFaultUsesMachineAsSubject(t *testing.T) {
+	assert.Equal(t, "cp-2", objectSubject(nil, &sim.Event{Level: sim.Fault, Object: "process/cp-2/kube-scheduler"}))
+	assert.Equal(t, "", objectSubject(nil, &sim.Event{Level: sim.Fault, Object: "network/zone-a"}), "it names all")
 }

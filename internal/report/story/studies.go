@@ -20,58 +20,58 @@ import (
 )
 
 // Statistic summarizes one measurement across several runs of a scenario. Times and durations are in seconds.
-type Figure struct {
-	Name   string  `json:"name"`
-	Unit   string  `json:"unit"`
-	Runs   int     `json:"runs"` // number of runs that have a value
-	Held   int     `json:"held"` // for an expectation, the number of runs in which it held
-	Open   int     `json:"open"` // for an expectation, the number of runs in which it was undecided
-	Min    float64 `json:"min"`
-	Median float64 `json:"median"`
-	Max    float64 `json:"max"`
-	Mean   float64 `json:"mean"`
+type Statistic struct {
+	Name      string  `json:"name"`
+	Unit      string  `json:"unit"`
+	Runs      int     `json:"runs"` // number of runs that have a value
+	Held      int     `json:"held"` // for an expectation, the number of runs in which it held
+	Undecided int     `json:"open"` // for an expectation, the number of runs in which it was undecided
+	Min       float64 `json:"min"`
+	Median    float64 `json:"median"`
+	Max       float64 `json:"max"`
+	Mean      float64 `json:"mean"`
 
-	latency bool // the values are request latencies
-	outcome bool // the statistic summarizes one of the Outcomes metrics
+	isLatency bool // the values are request latencies
+	isOutcome bool // the statistic summarizes one of the Outcomes metrics
 }
 
 // Spread computes statistics over runs of one scenario with different seeds: when each expectation was decided, when
 // each step ran, and the results of each probe.
-func Spread(runs []*Run) []Figure {
+func Spread(runs []*RunRecord) []Statistic {
 	if len(runs) == 0 {
 		return nil
 	}
-	var figures []Figure
+	var figures []Statistic
 	// add collects one value from each run, along with a verdict if the value belongs to an expectation.
-	add := func(name, unit string, value func(*Run) (v float64, verdict string, ok bool)) {
-		f := Figure{Name: name, Unit: unit}
+	add := func(name, unit string, value func(*RunRecord) (v float64, verdict string, ok bool)) {
+		f := Statistic{Name: name, Unit: unit}
 		var values []float64
 		for _, run := range runs {
 			v, verdict, ok := value(run)
 			switch verdict {
 			case runner.Pass:
 				f.Held++
-			case runner.Open:
-				f.Open++
+			case runner.Undecided:
+				f.Undecided++
 			}
 			if ok {
 				values = append(values, v)
 			}
 		}
-		figures = append(figures, f.of(values))
+		figures = append(figures, f.withValues(values))
 	}
-	for _, name := range expected(runs) {
-		add(name, "s", func(run *Run) (float64, string, bool) {
-			got := first(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
+	for _, name := range expectationNames(runs) {
+		add(name, "s", func(run *RunRecord) (float64, string, bool) {
+			got := findFirst(run.Expectations, func(e *runner.ExpectationResult) bool { return e.Name == name })
 			if got == nil { // the expectation exists only in runs where a step failed to start
 				return 0, runner.Pass, false
 			}
-			return got.T.Seconds(), got.Verdict, got.Becoming && got.Verdict != runner.Fail
+			return got.T.Seconds(), got.Verdict, got.IsMeasurement && got.Verdict != runner.Fail
 		})
 	}
 	for _, s := range runs[0].Steps {
-		add("step: "+s.Name, "s", func(run *Run) (float64, string, bool) {
-			step := first(run.Steps, func(o *runner.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
+		add("step: "+s.Name, "s", func(run *RunRecord) (float64, string, bool) {
+			step := findFirst(run.Steps, func(o *runner.StepResult) bool { return o.Line == s.Line && o.Name == s.Name })
 			switch {
 			case step == nil: // the step's condition never held with this seed
 				return 0, "", false
@@ -83,7 +83,7 @@ func Spread(runs []*Run) []Figure {
 	}
 	for i, probe := range runs[0].Traffic {
 		met := func(name, unit string, value func(*runner.TrafficResult) float64) {
-			add("traffic "+probe.Name+": "+name, unit, func(run *Run) (float64, string, bool) {
+			add("traffic "+probe.Name+": "+name, unit, func(run *RunRecord) (float64, string, bool) {
 				return value(&run.Traffic[i]), runner.Pass, true
 			})
 		}
@@ -91,27 +91,27 @@ func Spread(runs []*Run) []Figure {
 		met("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
 		met("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
 		for n, p := range percentiles(&probe) {
-			add("traffic "+probe.Name+": "+p.name, "s", func(run *Run) (float64, string, bool) {
-				return percentiles(&run.Traffic[i])[n].took.Seconds(), runner.Pass, run.Traffic[i].OK > 0
+			add("traffic "+probe.Name+": "+p.name, "s", func(run *RunRecord) (float64, string, bool) {
+				return percentiles(&run.Traffic[i])[n].latency.Seconds(), runner.Pass, run.Traffic[i].OK > 0
 			})
-			figures[len(figures)-1].latency = true
+			figures[len(figures)-1].isLatency = true
 		}
 	}
 	return figures
 }
 
-// PassedCount returns the number of expectations that held.
-func (r *Run) Held() int {
-	return len(only(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.Pass }))
+// Held returns the number of expectations that held.
+func (r *RunRecord) Held() int {
+	return len(filter(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.Pass }))
 }
 
 // expectationNames returns the names of the expectations in any of the runs. It excludes those generated for steps,
 // which are reported separately.
-func expected(runs []*Run) []string {
+func expectationNames(runs []*RunRecord) []string {
 	var names []string
 	for _, run := range runs {
 		for _, e := range run.Expectations {
-			if !e.OfStep && !slices.Contains(names, e.Name) {
+			if !e.IsStepFailure && !slices.Contains(names, e.Name) {
 				names = append(names, e.Name)
 			}
 		}
@@ -120,7 +120,7 @@ func expected(runs []*Run) []string {
 }
 
 // withValues returns f with its statistics computed from values.
-func (f Figure) of(values []float64) Figure {
+func (f Statistic) withValues(values []float64) Statistic {
 	f.Runs = len(values)
 	if f.Runs == 0 {
 		return f
@@ -135,59 +135,61 @@ func (f Figure) of(values []float64) Figure {
 }
 
 //go:embed texts
-var texts embed.FS // read-only
+var templateFS embed.FS // read-only
 
 // TemplateFuncs exposes methods of runs and related types to templates as functions. Templates must not call methods
 // directly, because that stops the linker from removing unused methods.
-var Asked = template.FuncMap{
-	"amount": Amount.Text, "differs": (*Compared).Differs, "evidence": (*runner.ExpectationResult).Evidence,
-	"enough": Quorum.Enough, "figure": Figure.Text, "first": (*Comparison).First, "held": (*Run).Held,
-	"limit": (*drill.Drill).Limit, "ofTraffic": Figure.OfTraffic, "seconds": time.Duration.Seconds,
-	"silences": (*Run).Silences, "told": (*drill.Drill).Told, "totals": (*Run).Totals,
-	"unexamined": (*drill.Result).NotExamined, "verdict": Figure.Verdict, "word": (*Run).Word, "took": Took,
+var TemplateFuncs = template.FuncMap{
+	"amount": Amount.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
+	"enough": Quorum.MinEquivalentSize, "figure": Statistic.Text, "first": (*Comparison).First, "held": (*RunRecord).Held,
+	"limit": (*drill.Drill).TimeLimit, "ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
+	"silences": (*RunRecord).ProbeGaps, "told": (*drill.Drill).Solution, "totals": (*RunRecord).TrafficSummary,
+	"unexamined": (*drill.Result).NotExamined, "verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
 	"lines": (*Diff).Lines,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.
-func (s Style) fill(w io.Writer, name string, data any) {
-	words := template.FuncMap{"clock": Clock, "count": Count, "span": Span, "whole": layout.Whole,
-		"line": printable.Line, "list": list,
-		"draw":    func(t *Topology) string { return layout.Whole(t.draw(s)) },
-		"outcome": outcome, "broken": (*Run).broken, "worth": worth,
+func (s Style) render(w io.Writer, name string, data any) {
+	words := template.FuncMap{"clock": FormatClock, "count": CountNoun, "span": FormatDuration, "whole": layout.NoBreak,
+		"line": printable.Line, "list": joinLimited,
+		"draw":    func(t *Topology) string { return layout.NoBreak(t.draw(s)) },
+		"outcome": describeSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatPoints,
 		"mark": func(verdict string) string {
-			signs := map[string]string{runner.Open: s.paint(Explain, "·"), runner.Pass: s.paint(Repair, "✓")}
-			return cmp.Or(signs[verdict], s.paint(Loss, "✗"))
+			signs := map[string]string{runner.Undecided: s.colorize(ToneDetail, "·"), runner.Pass: s.colorize(ToneRecovery, "✓")}
+			return cmp.Or(signs[verdict], s.colorize(ToneFailure, "✗"))
 		},
 		"script": func(text string) (lines string) {
 			for _, line := range layout.Command(text, max(s.Width-4, 24)) {
-				lines += "\n    " + layout.Whole(line)
+				lines += "\n    " + layout.NoBreak(line)
 			}
 			return lines
 		},
 		"lesson": func(text string) string {
 			var lines strings.Builder
-			Markdown(&lines, s, text)
-			return layout.Whole(lines.String())
+			WriteMarkdown(&lines, s, text)
+			return layout.NoBreak(lines.String())
 		},
 		"hint": func(question, command string) string {
 			var lines strings.Builder
 			Hint{question, command}.Write(&lines, 23, s.Width)
-			return "\n" + layout.Whole(strings.TrimSuffix(lines.String(), "\n"))
+			return "\n" + layout.NoBreak(strings.TrimSuffix(lines.String(), "\n"))
 		},
-		"trim":    strings.TrimSuffix,
-		"failed":  func(runs []*Run) []*Run { return only(runs, func(r *Run) bool { return !r.Passed }) },
-		"painted": func(l Line) string { return s.paint(l.Tone, l.Text) },
+		"trim": strings.TrimSuffix,
+		"failed": func(runs []*RunRecord) []*RunRecord {
+			return filter(runs, func(r *RunRecord) bool { return !r.Passed })
+		},
+		"painted": func(l Line) string { return s.colorize(l.Tone, l.Text) },
 	}
-	tones := map[string]Tone{"plain": Plain, "loss": Loss, "repair": Repair, "explain": Explain, "act": Act,
-		"strong": Strong}
-	words["paint"] = func(tone, text string) string { return s.paint(tones[tone], text) }
-	maps.Copy(words, Asked)
+	tones := map[string]Tone{"plain": TonePlain, "loss": ToneFailure, "repair": ToneRecovery, "explain": ToneDetail, "act": ToneAction,
+		"strong": ToneStrong}
+	words["paint"] = func(tone, text string) string { return s.colorize(tones[tone], text) }
+	maps.Copy(words, TemplateFuncs)
 	for name, tone := range tones { // any order: each tone defines its own function
-		words[name] = func(text string) string { return s.paint(tone, text) }
+		words[name] = func(text string) string { return s.colorize(tone, text) }
 	}
-	text, err := texts.ReadFile("texts/" + name + ".txt")
+	text, err := templateFS.ReadFile("texts/" + name + ".txt")
 	if err == nil {
-		err = layout.Page{Writer: w, Width: s.Width}.Fill(string(text), words, data)
+		err = layout.Page{Writer: w, Width: s.Width}.Render(string(text), words, data)
 	}
 	if err != nil {
 		panic(err) // The templates are embedded, so an error is a bug in ksim.
@@ -195,29 +197,29 @@ func (s Style) fill(w io.Writer, name string, data any) {
 }
 
 // WriteSpread writes a summary of several runs of a scenario and the variation between them.
-func SpreadText(w io.Writer, runs []*Run, wall time.Duration, style Style) {
+func WriteSpread(w io.Writer, runs []*RunRecord, wall time.Duration, style Style) {
 	figures := Spread(runs)
 	if runs[0].Unjudged { // without expectations, show the metrics instead
-		figures = append(outcomeSpread(runs), only(figures, Figure.OfTraffic)...)
+		figures = append(outcomeSpread(runs), filter(figures, Statistic.IsMeasurement)...)
 	}
-	style.fill(w, "spread", struct {
-		Runs    []*Run
-		Figures []Figure
+	style.render(w, "spread", struct {
+		Runs    []*RunRecord
+		Figures []Statistic
 		Wall    time.Duration
 	}{runs, figures, wall})
 }
 
 // outcomeSpread returns statistics for each time, duration and count that all of the runs have.
-func outcomeSpread(runs []*Run) []Figure {
-	measured := figuresOf(runs)
-	var figures []Figure
+func outcomeSpread(runs []*RunRecord) []Statistic {
+	measured := metricsOf(runs)
+	var figures []Statistic
 	for _, outcome := range Outcomes(runs[0]) {
 		amounts := amountsOf(measured, &outcome)
 		if outcome.Unit == unitLatency || outcome.redundant || len(amounts) < len(runs) ||
 			slices.ContainsFunc(amounts, func(a Amount) bool { return a.None != "" }) {
 			continue
 		}
-		figure := Figure{Name: outcome.Name, Unit: "s", outcome: true}
+		figure := Statistic{Name: outcome.Name, Unit: "s", isOutcome: true}
 		if outcome.Unit == unitCount {
 			figure.Unit = ""
 		}
@@ -225,41 +227,41 @@ func outcomeSpread(runs []*Run) []Figure {
 		for _, amount := range amounts {
 			values = append(values, amount.Value)
 		}
-		figures = append(figures, figure.of(values))
+		figures = append(figures, figure.withValues(values))
 	}
 	return figures
 }
 
 // IsMeasurement reports whether the statistic is a measurement, such as a probe result, rather than an expectation or a
 // step.
-func (f Figure) OfTraffic() bool { return f.outcome || strings.HasPrefix(f.Name, "traffic ") }
+func (f Statistic) IsMeasurement() bool { return f.isOutcome || strings.HasPrefix(f.Name, "traffic ") }
 
 // Verdict returns Fail if the expectation failed in any run, Open if it was undecided in any, and Pass otherwise.
-func (f Figure) Verdict(runs []*Run) string {
+func (f Statistic) Verdict(runs []*RunRecord) string {
 	switch {
-	case f.Held+f.Open < len(runs):
+	case f.Held+f.Undecided < len(runs):
 		return runner.Fail
-	case f.Open > 0:
-		return runner.Open
+	case f.Undecided > 0:
+		return runner.Undecided
 	}
 	return runner.Pass
 }
 
 // Text formats a value of the statistic for display.
-func (f Figure) Text(value float64) string {
+func (f Statistic) Text(value float64) string {
 	switch {
 	case f.Runs == 0:
 		return "-"
-	case f.latency:
+	case f.isLatency:
 		return Amount{Value: value}.Text("latency")
 	case f.Unit == "s":
-		return clockTenths(time.Duration(value * float64(time.Second)))
+		return formatClockTenths(time.Duration(value * float64(time.Second)))
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0")
 }
 
 // WriteComparison writes the metrics of both runs, their first difference, and both timelines side by side.
-func CompareText(w io.Writer, c *Comparison, style Style) { style.fill(w, "compare", c) }
+func WriteComparison(w io.Writer, c *Comparison, style Style) { style.render(w, "compare", c) }
 
 // Text formats the amount for display in the given unit.
 func (a Amount) Text(unit string) string {
@@ -270,19 +272,19 @@ func (a Amount) Text(unit string) string {
 	case unit == unitTime && d == 0:
 		return "from the start"
 	case unit == unitTime:
-		return Clock(d)
-	case unit == unitSpan && d == 0:
+		return FormatClock(d)
+	case unit == unitDuration && d == 0:
 		return "none"
 	case unit == unitLatency && d == 0: // no request succeeded
 		return "-"
 	case unit == unitLatency:
-		return layout.Whole(runner.Latency(d))
-	case unit == unitSpan && a.AtLeast:
-		return "at least " + Span(d)
-	case unit == unitSpan:
-		return Span(d)
+		return layout.NoBreak(runner.FormatLatency(d))
+	case unit == unitDuration && a.AtLeast:
+		return "at least " + FormatDuration(d)
+	case unit == unitDuration:
+		return FormatDuration(d)
 	}
-	return thousands(int(a.Value))
+	return formatThousands(int(a.Value))
 }
 
 // junitCase is a JUnit test case for an expectation or a failed step.
@@ -293,11 +295,11 @@ type junitCase struct {
 }
 
 // JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
-func JUnit(w io.Writer, runs []*Run) error {
-	cases := func(runs ...*Run) (all []junitCase) {
+func JUnit(w io.Writer, runs []*RunRecord) error {
+	cases := func(runs ...*RunRecord) (all []junitCase) {
 		for _, run := range runs {
 			for _, e := range run.Expectations {
-				if c := (junitCase{e.Name, e.T, "", e.Evidence()}); !e.OfStep {
+				if c := (junitCase{e.Name, e.T, "", e.Evidence()}); !e.IsStepFailure {
 					if e.Verdict == runner.Fail {
 						c.Failure = c.Output
 					}
@@ -313,12 +315,12 @@ func JUnit(w io.Writer, runs []*Run) error {
 		return all
 	}
 	words := template.FuncMap{"cases": cases, "all": func() []junitCase { return cases(runs...) },
-		"failures": func(all []junitCase) int { return len(only(all, func(c junitCase) bool { return c.Failure != "" })) },
+		"failures": func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Failure != "" })) },
 		"seconds":  func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
 		"xml": func(text string) (string, error) {
 			var escaped strings.Builder
 			err := xml.EscapeText(&escaped, []byte(text))
 			return escaped.String(), err
 		}}
-	return template.Must(template.New("junit.xml").Funcs(words).ParseFS(texts, "texts/junit.xml")).Execute(w, runs)
+	return template.Must(template.New("junit.xml").Funcs(words).ParseFS(templateFS, "texts/junit.xml")).Execute(w, runs)
 }

@@ -12,16 +12,16 @@ import (
 
 // describeNodeLost describes nodes becoming NotReady: when, which setting determined that, and what it means for their
 // pods.
-func tellNodeLost(m *memory, s *Scene) []Line {
-	its := Say(len(s.all()), "{its|their}")
+func describeNodeLost(m *runIndex, s *Scene) []Line {
+	its := Inflect(len(s.subjects()), "{its|their}")
 	var lines, taints []Line
-	if e := s.find("NodeNotReady"); e != nil {
-		lines = append(lines, Line{Loss, "NotReady: " + m.silence(s, e)})
+	if e := s.findEvent("NodeNotReady"); e != nil {
+		lines = append(lines, Line{ToneFailure, "NotReady: " + m.notReadyCause(s, e)})
 		if e.How == "OlderHeartbeats" {
-			lines = append(lines, Line{Explain, "its clock was set back, so its heartbeats look older than before"})
+			lines = append(lines, Line{ToneDetail, "its clock was set back, so its heartbeats look older than before"})
 		}
-		if leads := m.newLeader(e); leads != "" {
-			lines = append(lines, Line{Explain, leads})
+		if leads := m.takeoverNote(e); leads != "" {
+			lines = append(lines, Line{ToneDetail, leads})
 		}
 	}
 	unready, told := 0, map[string]bool{}
@@ -31,32 +31,32 @@ func tellNodeLost(m *memory, s *Scene) []Line {
 			unready += int(e.Count)
 		case e.Reason == "TaintAdded" && !told[e.Name]:
 			told[e.Name] = true
-			text := sentence(e)
+			text := eventSentence(e)
 			if e.Setting != "" {
-				text += fmt.Sprintf(" after waiting %s for its turn (%s)", Span(e.Wait), e.Setting)
+				text += fmt.Sprintf(" after waiting %s for its turn (%s)", FormatDuration(e.Wait), e.Setting)
 			}
-			taints = append(taints, Line{Explain, text + m.threat(e, its, m.on(s.all(), e.T))})
+			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T))})
 		}
 	}
 	if unready > 0 {
-		text := its + Say(unready, " {pod no longer counts|{n} pods no longer count} as ready")
-		if !m.shown {
-			text += Say(unready, "; kubectl still shows {it|them} Running")
+		text := its + Inflect(unready, " {pod no longer counts|{n} pods no longer count} as ready")
+		if !m.staleStatusNoted {
+			text += Inflect(unready, "; kubectl still shows {it|them} Running")
 		}
-		m.shown = true
-		lines = append(lines, Line{Explain, text})
+		m.staleStatusNoted = true
+		lines = append(lines, Line{ToneDetail, text})
 	}
 	return append(lines, taints...)
 }
 
 // notReadyCause says why nodes are NotReady: what their kubelets reported, or how long heartbeats were missing.
-func (m *memory) silence(s *Scene, lost *sim.Event) string {
+func (m *runIndex) notReadyCause(s *Scene, lost *sim.Event) string {
 	if lost.Setting == "" {
-		return reported(lost)
+		return kubeletReason(lost)
 	}
 	var silent []time.Duration
 	for _, e := range s.events {
-		if since := m.run.event(e.Since); e.Reason == lost.Reason && since != nil {
+		if since := m.run.eventByID(e.Since); e.Reason == lost.Reason && since != nil {
 			silent = append(silent, e.T.Sub(since.T))
 		} else if e.Reason == lost.Reason {
 			silent = append(silent, e.Wait)
@@ -66,18 +66,18 @@ func (m *memory) silence(s *Scene, lost *sim.Event) string {
 	if lost.How == "OlderHeartbeats" {
 		what = "newer heartbeat"
 	}
-	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, spans(silent), lost.Setting, Span(lost.Wait))
+	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
 // evictionDeadline says when the given pods will be evicted because of the taint that event e added.
-func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
+func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLife) string {
 	var waits []time.Duration
 	for _, p := range pods {
-		wait := p.Unreachable
+		wait := p.UnreachableToleration
 		if taintKey(e.Name) == "not-ready:NoExecute" {
-			wait = p.NotReady
+			wait = p.NotReadyToleration
 		}
-		if wait < forever && p.Marked > e.T {
+		if wait < tolerateForever && p.Marked > e.T {
 			waits = append(waits, wait)
 		}
 	}
@@ -87,12 +87,12 @@ func (m *memory) threat(e *sim.Event, its string, pods []*PodLife) string {
 	case slices.Max(waits) == 0:
 		return ": " + its + " pods are evicted"
 	}
-	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, spans(waits))
+	return fmt.Sprintf(": %s pods are evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
 }
 
 // waitStart returns when a controller started timing the wait that ended with e: at the event since, or when the
 // controller became leader if that was later.
-func (m *memory) counts(e, since *sim.Event) sim.Time {
+func (m *runIndex) waitStart(e, since *sim.Event) sim.Time {
 	if took := m.At(LeaderChange, e.Component, e.T); !took.Leaderless() && took.T > m.run.Start {
 		return max(since.T, took.T)
 	}
@@ -101,58 +101,58 @@ func (m *memory) counts(e, since *sim.Event) sim.Time {
 
 // takeoverNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
 // timer when it takes over. It returns "" if that was not the case.
-func (m *memory) newLeader(e *sim.Event) string {
-	since, took := m.run.event(e.Since), m.At(LeaderChange, e.Component, e.T)
-	if since == nil || m.counts(e, since) == since.T {
+func (m *runIndex) takeoverNote(e *sim.Event) string {
+	since, took := m.run.eventByID(e.Since), m.At(LeaderChange, e.Component, e.T)
+	if since == nil || m.waitStart(e, since) == since.T {
 		return ""
 	}
 	return fmt.Sprintf("the controller manager on %s took over at %s, and counts from then", e.Machine,
-		Clock(m.since(took.T)))
+		FormatClock(m.elapsed(took.T)))
 }
 
 // describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
-func tellNodeBack(m *memory, s *Scene) []Line {
+func describeNodeReady(m *runIndex, s *Scene) []Line {
 	at := s.events[0].T
-	if s.find("NodeReady") == nil {
-		return tellMessages(m, s)
+	if s.findEvent("NodeReady") == nil {
+		return describeMessages(m, s)
 	}
-	lines := []Line{{Repair, "Ready"}}
-	if s.find("TaintRemoved") != nil {
+	lines := []Line{{ToneRecovery, "Ready"}}
+	if s.findEvent("TaintRemoved") != nil {
 		lines[0].Text = "Ready; taints removed"
 	}
 	elsewhere, returned, evicted, kept := false, false, 0, 0
 	for _, p := range m.run.Pods {
-		switch next := m.next[p]; {
-		case p.Node != s.Who, kind(p.Owner) == "daemonset", kind(p.Owner) == "node": // these pods cannot run on another node
-		case p.Created > at:
-			returned = returned || p.Created.Sub(at) < time.Minute // pods created later are unrelated to the node's return
+		switch next := m.replacedBy[p]; {
+		case p.Node != s.Who, objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node": // these pods cannot run on another node
+		case p.CreatedAt > at:
+			returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
 		case p.Marked <= at && (p.Gone > at || next != nil):
 			evicted++
-			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.Scheduled <= at
-		case p.Scheduled <= at && p.Marked > at && p.Gone > at && p.Running && kind(p.Owner) != "job":
+			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.ScheduledAt <= at
+		case p.ScheduledAt <= at && p.Marked > at && p.Gone > at && p.Running && objectKind(p.Owner) != "job":
 			kept++
 		}
 	}
-	if names := m.orphans(s.Who, at); len(names) > 0 {
-		lines = append(lines, Line{Plain, fmt.Sprintf("its kubelet stops %s, which the API no longer has", list(names, 4))})
+	if names := m.orphanedPods(s.Who, at); len(names) > 0 {
+		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, which the API no longer has", joinLimited(names, 4))})
 	}
 	switch {
 	case elsewhere && !returned:
-		lines = append(lines, Line{Explain, "nothing moves back: the new pods stay where they are"})
+		lines = append(lines, Line{ToneDetail, "nothing moves back: the new pods stay where they are"})
 	case evicted == 0 && kept > 0:
-		lines = append(lines, Line{Explain, Say(kept, "{its pod was not|none of its {n} pods was} evicted")})
+		lines = append(lines, Line{ToneDetail, Inflect(kept, "{its pod was not|none of its {n} pods was} evicted")})
 	}
 	return lines
 }
 
 // orphanedPods returns the pods that kept running on a node until it came back, although they had been deleted from the
 // API.
-func (m *memory) orphans(node string, back sim.Time) []string {
+func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 	lost := m.At(NodeChange, node, back-1).T
 	var names []string
 	for _, p := range m.run.Pods {
-		if p.Node == node && p.Running && p.Gone > lost && p.Gone < back && !m.wasOff(node, p.Scheduled, back) {
-			names = append(names, short(p.Name))
+		if p.Node == node && p.Running && p.Gone > lost && p.Gone < back && !m.wasOff(node, p.ScheduledAt, back) {
+			names = append(names, baseName(p.Name))
 		}
 	}
 	return names
@@ -160,12 +160,12 @@ func (m *memory) orphans(node string, back sim.Time) []string {
 
 // describeEviction reports which pods of a node were marked for deletion and why, which pods stay, and which will not
 // be replaced.
-func tellEviction(m *memory, s *Scene) []Line {
+func describeEviction(m *runIndex, s *Scene) []Line {
 	var marked []string
 	for _, e := range s.events {
-		name, p := short(e.Object), m.pods[e.Object]
+		name, p := baseName(e.Object), m.pods[e.Object]
 		again := p != nil && e.T.Sub(p.Marked) > evictionSpread // the pod was already marked for deletion much earlier
-		if e.How != cancelled && !again && !slices.Contains(marked, name) {
+		if e.How != evictionCanceled && !again && !slices.Contains(marked, name) {
 			marked = append(marked, name)
 		}
 	}
@@ -173,38 +173,38 @@ func tellEviction(m *memory, s *Scene) []Line {
 	if n == 0 {
 		return nil
 	}
-	lines := []Line{{Loss, fmt.Sprintf("%s marked for deletion: %s", Count(n, "pod"), list(marked, 6))}}
+	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", CountNoun(n, "pod"), joinLimited(marked, 6))}}
 	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
-		e, text := s.events[i], Say(n, "{it|they} tolerated the taint for ")
+		e, text := s.events[i], Inflect(n, "{it|they} tolerated the taint for ")
 		if byNode {
 			text = "no heartbeat had come from the node for "
 		}
-		lines = append(lines, Line{Explain, text + Span(e.Wait) + " (" + e.Setting + ")"})
+		lines = append(lines, Line{ToneDetail, text + FormatDuration(e.Wait) + " (" + e.Setting + ")"})
 	}
-	var fates groups[string]
-	for _, p := range m.on(s.all(), s.events[0].T) {
-		name, owner := short(p.Name), kind(p.Owner)
+	var fates nameGroups[string]
+	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
+		name, owner := baseName(p.Name), objectKind(p.Owner)
 		switch evicted := slices.Contains(marked, name); {
-		case evicted && p.bare():
+		case evicted && p.isBare():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
 		case evicted && owner == "statefulset":
 			fates.add("{is|are} not replaced yet: a StatefulSet waits until a pod is gone", name)
-		case p.Marked <= s.last()+sim.Time(evictionSpread):
+		case p.Marked <= s.lastEventTime()+sim.Time(evictionSpread):
 		case owner == "daemonset" && byNode:
 			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are left out", name)
 		case owner == "daemonset":
 			fates.add("{stays|stay}: DaemonSet pods tolerate the taint forever", name)
 		case owner == "node":
 			fates.add("its {static pod stays|{n} static pods stay}: they tolerate every NoExecute taint", "")
-		case p.Unreachable == forever:
+		case p.UnreachableToleration == tolerateForever:
 			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever, without tolerationSeconds", name)
 		default:
 			fates.add("{stays|stay} for now: longer tolerationSeconds", name)
 		}
 	}
 	for _, g := range fates {
-		lines = append(lines, Line{Explain, strings.TrimSpace(list(g.names, 4) + " " + Say(g.times, g.key))})
+		lines = append(lines, Line{ToneDetail, strings.TrimSpace(joinLimited(g.names, 4) + " " + Inflect(g.count, g.key))})
 	}
 	return lines
 }

@@ -13,9 +13,9 @@ import (
 
 // describeReplacement reports the pods that a controller created: which pod each replaces, its node, and when it became
 // ready. Pods with the same description share a line.
-func tellReplacement(m *memory, s *Scene) []Line {
-	var made groups[string]
-	replaced, known := map[string][]string{}, map[string]*group[string]{} // use a map because a large cluster has thousands of groups
+func describeReplacement(m *runIndex, s *Scene) []Line {
+	var made nameGroups[string]
+	replaced, known := map[string][]string{}, map[string]*nameGroup[string]{} // use a map because a large cluster has thousands of groups
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -27,32 +27,32 @@ func tellReplacement(m *memory, s *Scene) []Line {
 		} else if was != nil {
 			how = "{takes|take} the place of OTHERS"
 		}
-		how += m.arrival(p)
+		how += m.describeArrival(p)
 		if known[how] == nil {
-			known[how] = &group[string]{key: how}
+			known[how] = &nameGroup[string]{key: how}
 			made = append(made, known[how])
 		}
-		if known[how].say(short(p.Name), e); was != nil {
-			replaced[how] = append(replaced[how], short(was.Name))
+		if known[how].addEvent(baseName(p.Name), e); was != nil {
+			replaced[how] = append(replaced[how], baseName(was.Name))
 		}
 	}
 	if made == nil {
-		return tellMessages(m, s)
+		return describeMessages(m, s)
 	}
 	const most = 3
 	var lines []Line
 	for i, g := range made {
 		if i == most && len(made) > most+1 {
-			return append(lines, Line{Repair, m.summary(made[most:])})
+			return append(lines, Line{ToneRecovery, m.summarizeNewPods(made[most:])})
 		}
-		n, others := len(g.names), list(replaced[g.key], 2)
+		n, others := len(g.names), joinLimited(replaced[g.key], 2)
 		if n > 2 { // two long lists of names would be unreadable
-			others = Count(n, "other")
+			others = CountNoun(n, "other")
 		}
-		text := list(g.names, 4) + " " + strings.Replace(Say(n, g.key), "OTHERS", others, 1)
-		tone, p := Repair, m.pods[g.first.Related] // the first pod is representative of its group
-		if min(p.Scheduled, p.Marked, p.Gone).Sub(p.Created) > soon {
-			tone = Loss
+		text := joinLimited(g.names, 4) + " " + strings.Replace(Inflect(n, g.key), "OTHERS", others, 1)
+		tone, p := ToneRecovery, m.pods[g.first.Related] // the first pod is representative of its group
+		if min(p.ScheduledAt, p.Marked, p.Gone).Sub(p.CreatedAt) > pendingThreshold {
+			tone = ToneFailure
 		}
 		lines = append(lines, Line{tone, text})
 	}
@@ -60,63 +60,63 @@ func tellReplacement(m *memory, s *Scene) []Line {
 }
 
 // describeRollout reports how a Deployment scaled its ReplicaSets. Its pods have scenes of their own.
-func tellRollout(m *memory, s *Scene) []Line {
-	var sets groups[string]
+func describeRollout(m *runIndex, s *Scene) []Line {
+	var sets nameGroups[string]
 	for _, e := range s.events {
-		sets.say(short(e.Related), "", e)
+		sets.addEvent(baseName(e.Related), "", e)
 	}
 	var changes []string
 	for _, set := range sets {
-		pods := Count(int(set.last.Count), "pod")
-		changes = append(changes, fmt.Sprintf("%s goes from %d to %s", set.key, set.first.Of, pods))
+		pods := CountNoun(int(set.last.Count), "pod")
+		changes = append(changes, fmt.Sprintf("%s goes from %d to %s", set.key, set.first.Total, pods))
 	}
 	text := "ReplicaSet " + strings.Join(changes, ", and ")
-	if until := Clock(m.since(s.last())); until != Clock(s.T) {
+	if until := FormatClock(m.elapsed(s.lastEventTime())); until != FormatClock(s.T) {
 		text += ", until " + until
 	}
-	return []Line{{Plain, text}}
+	return []Line{{TonePlain, text}}
 }
 
-func tellRemoval(_ *memory, s *Scene) []Line {
+func describeRemoval(_ *runIndex, s *Scene) []Line {
 	var names []string
 	for _, e := range s.events {
-		names = append(names, short(e.Related))
+		names = append(names, baseName(e.Related))
 	}
-	return []Line{{Plain, Say(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + list(names, 4)}}
+	return []Line{{TonePlain, Inflect(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + joinLimited(names, 4)}}
 }
 
 // pendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.
-const soon = 5 * time.Second
+const pendingThreshold = 5 * time.Second
 
 // describeArrival says where a new pod was scheduled and when it became ready, as in ", on worker-3; ready at 6:52". If
 // the pod was Pending, its scheduling is reported later, when it happens.
-func (m *memory) arrival(p *PodLife) string {
+func (m *runIndex) describeArrival(p *PodLife) string {
 	const be = ", and {is|are} "
-	switch end, why := min(p.Marked, p.Gone), m.unplaced(p); {
-	case p.Scheduled > end && end.Sub(p.Created) < soon:
+	switch end, why := min(p.Marked, p.Gone), m.initialSchedulingFailure(p); {
+	case p.ScheduledAt > end && end.Sub(p.CreatedAt) < pendingThreshold:
 		return be + "deleted at once"
-	case p.Scheduled.Sub(p.Created) <= soon:
+	case p.ScheduledAt.Sub(p.CreatedAt) <= pendingThreshold:
 	case why != nil:
-		return be + "Pending: " + sentence(why)
-	case len(m.run.Changes) > 0 && m.At(LeaderChange, "kube-scheduler", p.Created.Add(soon)).Leaderless():
+		return be + "Pending: " + eventSentence(why)
+	case len(m.run.Changes) > 0 && m.At(LeaderChange, "kube-scheduler", p.CreatedAt.Add(pendingThreshold)).Leaderless():
 		return be + "Pending: no scheduler is there to choose a node"
 	default:
 		return be + "Pending"
 	}
 	where := ", on " + p.Node
 	switch {
-	case p.Ready == never:
-	case p.Ready.Sub(p.Created) > time.Minute:
-		where += "; not ready until " + Clock(m.since(p.Ready))
+	case p.ReadyAt == neverHappened:
+	case p.ReadyAt.Sub(p.CreatedAt) > time.Minute:
+		where += "; not ready until " + FormatClock(m.elapsed(p.ReadyAt))
 	default:
-		where += "; ready at " + Clock(m.since(p.Ready))
+		where += "; ready at " + FormatClock(m.elapsed(p.ReadyAt))
 	}
 	return where
 }
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *memory) summary(made groups[string]) string {
+func (m *runIndex) summarizeNewPods(made nameGroups[string]) string {
 	var nodes []string
 	pods, last := 0, sim.Time(0)
 	for _, g := range made {
@@ -125,70 +125,70 @@ func (m *memory) summary(made groups[string]) string {
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)
 		}
-		if p.Ready != never {
-			last = max(last, p.Ready)
+		if p.ReadyAt != neverHappened {
+			last = max(last, p.ReadyAt)
 		}
 	}
-	text := "and " + Count(pods, "more pod") + strings.TrimSuffix(", on "+Names(nodes), ", on ")
+	text := "and " + CountNoun(pods, "more pod") + strings.TrimSuffix(", on "+JoinNames(nodes), ", on ")
 	if last > 0 {
-		text += "; ready by " + Clock(m.since(last))
+		text += "; ready by " + FormatClock(m.elapsed(last))
 	}
 	return text
 }
 
 // isStartupEvent reports whether an event is part of a new pod's normal startup, which describeReplacement summarizes.
 // Failures are reported separately, unless the next scheduling attempt succeeds.
-func (m *memory) arriving(e *sim.Event) bool {
+func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 	p := m.pods[e.Object]
-	if p == nil || p.bare() || p.Created <= m.run.Start {
+	if p == nil || p.isBare() || p.CreatedAt <= m.run.Start {
 		return false
 	}
 	switch e.Reason {
 	case "Scheduled":
-		return p.Scheduled.Sub(p.Created) <= soon
+		return p.ScheduledAt.Sub(p.CreatedAt) <= pendingThreshold
 	case "FailedScheduling":
-		return m.unplaced(p) == e || p.Scheduled != never && p.Scheduled.Sub(e.T) <= soon
+		return m.initialSchedulingFailure(p) == e || p.ScheduledAt != neverHappened && p.ScheduledAt.Sub(e.T) <= pendingThreshold
 	case "Unhealthy": // Probe failures are expected during startup and after a container exit, which is reported anyway.
-		return m.said("ContainerDied", e.Object) != nil ||
-			p.Ready != never && p.Ready > e.T && p.Ready.Sub(p.Created) < time.Minute
+		return m.eventsFor("ContainerDied", e.Object) != nil ||
+			p.ReadyAt != neverHappened && p.ReadyAt > e.T && p.ReadyAt.Sub(p.CreatedAt) < time.Minute
 	}
-	return toneOf(e) != Loss && e.T.Sub(p.Created) < time.Minute
+	return toneOf(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute
 }
 
 // shortOutage is the limit below which an outage's start and end are reported in one scene. A heuristic: nothing else
 // of interest happens in so short a time.
-const shortSpell = 3 * time.Second
+const shortOutage = 3 * time.Second
 
 // outageScenes returns scenes for the start and end of each interval in which a probe's requests failed.
-func spells(m *memory) []*Scene {
+func outageScenes(m *runIndex) []*Scene {
 	var scenes []*Scene
-	for t := range each(m.run.Traffic) {
+	for t := range pointersTo(m.run.Traffic) {
 		add := func(at time.Duration, lines ...Line) {
-			scenes = append(scenes, &Scene{T: at, Who: t.Name, topic: &traffic, Lines: lines})
+			scenes = append(scenes, &Scene{T: at, Who: t.Name, topic: &trafficTopic, Lines: lines})
 		}
-		for _, silent := range m.run.Silences(t) {
-			add(silent.From, Line{Loss, "no requests are sent: they come from " + t.From + ", which " + silent.State})
+		for _, silent := range m.run.ProbeGaps(t) {
+			add(silent.From, Line{ToneFailure, "no requests are sent: they come from " + t.From + ", which " + silent.State})
 		}
-		for s := range each(t.Spells) {
+		for s := range pointersTo(t.Outages) {
 			length, begins := s.To-s.From, s.From
-			if cause := m.run.event(s.Cause(s.From)); cause != nil { // the first failed request may have been in flight before the cause
-				begins = max(begins, min(m.since(cause.T), s.To))
+			if cause := m.run.eventByID(s.CauseAt(s.From)); cause != nil { // the first failed request may have been in flight before the cause
+				begins = max(begins, min(m.elapsed(cause.T), s.To))
 			}
-			why := Reasons(s)
+			why := FailureReasons(s)
 			switch {
 			case s.Failed == 1:
-				add(begins, Line{Loss, "a request fails: " + why})
-			case s.Open:
-				add(begins, Line{Loss, tally(s, "fail from here on")}, Line{Explain, why})
-			case length < shortSpell:
-				add(begins, Line{Loss, tally(s, "fail within "+Span(length)) + ": " + why})
+				add(begins, Line{ToneFailure, "a request fails: " + why})
+			case s.Ongoing:
+				add(begins, Line{ToneFailure, describeFailureRate(s, "fail from here on")}, Line{ToneDetail, why})
+			case length < shortOutage:
+				add(begins, Line{ToneFailure, describeFailureRate(s, "fail within "+FormatDuration(length)) + ": " + why})
 			default:
-				add(begins, Line{Loss, tally(s, "fail until "+Clock(s.To))}, Line{Explain, why})
-				again := "requests succeed again, after " + Span(length)
+				add(begins, Line{ToneFailure, describeFailureRate(s, "fail until "+FormatClock(s.To))}, Line{ToneDetail, why})
+				again := "requests succeed again, after " + FormatDuration(length)
 				if s.Failed < s.Sent {
-					again = "all requests succeed again; longest outage " + Span(s.Gap)
+					again = "all requests succeed again; longest outage " + FormatDuration(s.LongestGap)
 				}
-				add(s.To, Line{Repair, again})
+				add(s.To, Line{ToneRecovery, again})
 			}
 		}
 	}
@@ -196,22 +196,22 @@ func spells(m *memory) []*Scene {
 }
 
 // describeFailureRate says how many requests failed, as in "33 % of the requests fail until 1:40 (62 of 188)".
-func tally(s *runner.Spell, fail string) string {
+func describeFailureRate(s *runner.Outage, fail string) string {
 	switch {
 	case s.Failed == s.Sent && s.Sent == 2:
 		return "both requests " + fail
 	case s.Failed == s.Sent:
-		return fmt.Sprintf("all %s requests %s", thousands(s.Sent), fail)
+		return fmt.Sprintf("all %s requests %s", formatThousands(s.Sent), fail)
 	}
-	return fmt.Sprintf("%s of the requests %s (%s of %s)", share(s.Failed, s.Sent), fail,
-		thousands(s.Failed), thousands(s.Sent))
+	return fmt.Sprintf("%s of the requests %s (%s of %s)", formatPercent(s.Failed, s.Sent), fail,
+		formatThousands(s.Failed), formatThousands(s.Sent))
 }
 
 // FailureRate formats the share of requests that failed during an outage, as in "33 %".
-func Share(s *runner.Spell) string { return share(s.Failed, max(s.Sent, 1)) }
+func FailureRate(s *runner.Outage) string { return formatPercent(s.Failed, max(s.Sent, 1)) }
 
 // formatPercent formats part/whole as a percentage.
-func share(part, whole int) string {
+func formatPercent(part, whole int) string {
 	percent := (200*part + whole) / (2 * whole)
 	if part < whole { // never round up to 100%, which would imply that no request succeeded
 		percent = min(percent, 99)
@@ -224,22 +224,22 @@ func share(part, whole int) string {
 
 // FailureReasons lists how and where requests failed, in order of first occurrence, as in "connection refused
 // (worker-1..3)".
-func Reasons(s *runner.Spell) string {
-	var reasons groups[string]
+func FailureReasons(s *runner.Outage) string {
+	var reasons nameGroups[string]
 	for _, f := range s.Failures {
 		reasons.add(f.What, f.Machine)
 	}
 	var said []string
 	for _, g := range reasons {
-		said = append(said, g.key+strings.TrimSuffix(" ("+Names(g.names)+")", " ()"))
+		said = append(said, g.key+strings.TrimSuffix(" ("+JoinNames(g.names)+")", " ()"))
 	}
-	return list(said, 3)
+	return joinLimited(said, 3)
 }
 
 // percentile is a named latency percentile of a probe's successful requests.
 type percentile struct {
-	name string
-	took time.Duration
+	name    string
+	latency time.Duration
 }
 
 func percentiles(t *runner.TrafficResult) []percentile {
@@ -248,33 +248,33 @@ func percentiles(t *runner.TrafficResult) []percentile {
 
 // FormatLatencies formats the latencies of a probe's successful requests, as in "p50 4.2 ms, p90 6 ms, p99 31 ms, max
 // 1.2 s".
-func Took(t *runner.TrafficResult) string {
+func FormatLatencies(t *runner.TrafficResult) string {
 	if t.Max == 0 {
 		return ""
 	}
 	var said []string
 	for _, p := range percentiles(t) {
-		said = append(said, layout.Whole(p.name+" "+runner.Latency(p.took)))
+		said = append(said, layout.NoBreak(p.name+" "+runner.FormatLatency(p.latency)))
 	}
 	return strings.Join(said, ", ")
 }
 
 // TrafficSummary summarizes the results of a probe.
-func (r *Run) Totals(t *runner.TrafficResult) string {
+func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 	sent := t.OK + t.Failed
-	text := "all " + thousands(sent) + " requests succeeded"
+	text := "all " + formatThousands(sent) + " requests succeeded"
 	if t.Failed > 0 {
-		text = fmt.Sprintf("%s of %s requests failed (%s)", thousands(t.Failed), thousands(sent), share(t.Failed, sent))
-		if n := len(t.Spells); n > 0 {
-			text += fmt.Sprintf(", all between %s and %s", Clock(t.Spells[0].From), Clock(t.Spells[n-1].To))
+		text = fmt.Sprintf("%s of %s requests failed (%s)", formatThousands(t.Failed), formatThousands(sent), formatPercent(t.Failed, sent))
+		if n := len(t.Outages); n > 0 {
+			text += fmt.Sprintf(", all between %s and %s", FormatClock(t.Outages[0].From), FormatClock(t.Outages[n-1].To))
 		}
-		text += "; longest outage " + Span(t.LongestOutage)
+		text += "; longest outage " + FormatDuration(t.LongestOutage)
 	}
 	if t.Late > 0 {
-		text += fmt.Sprintf("; %s took longer than %s", thousands(t.Late), Span(t.LateAfter))
+		text += fmt.Sprintf("; %s took longer than %s", formatThousands(t.Late), FormatDuration(t.LateAfter))
 	}
-	for _, silent := range r.Silences(t) {
-		text += fmt.Sprintf("; none was sent from %s to %s: %s %s", Clock(silent.From), Clock(silent.To), t.From,
+	for _, silent := range r.ProbeGaps(t) {
+		text += fmt.Sprintf("; none was sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,
 			silent.State)
 	}
 	return text

@@ -17,99 +17,99 @@ import (
 )
 
 // WriteText writes the full text report of a run.
-func Text(w io.Writer, run *Run, style Style) {
-	scenes := Tell(run)
-	t := NewTelling(w, scenes, style)
-	t.Open(run)
+func WriteText(w io.Writer, run *RunRecord, style Style) {
+	scenes := BuildScenes(run)
+	t := NewTimelineWriter(w, scenes, style)
+	t.WriteHeader(run)
 	t.Write(scenes)
-	style.fill(w, "run", run)
+	style.render(w, "run", run)
 	for _, h := range Hints(run) {
 		h.Write(w, 18, style.Width)
 	}
 }
 
 // WriteTask writes the header and task that a learner sees at the start of a drill.
-func Task(w io.Writer, run *Run, task string, style Style) {
-	style.fill(w, "head", run)
+func WriteTask(w io.Writer, run *RunRecord, task string, style Style) {
+	style.render(w, "head", run)
 	fmt.Fprintln(w)
-	Markdown(w, style, task)
+	WriteMarkdown(w, style, task)
 }
 
 // WriteGrade writes the result of a drill. after covers what happened after "done", and about is the data for the
 // templates done.txt and graded.txt.
-func Graded(w io.Writer, after *Run, about any, style Style) {
-	style.fill(w, "done", about)
-	scenes := Tell(after)
-	NewTelling(w, scenes, style).Write(scenes)
-	style.fill(w, "graded", about)
+func WriteGrade(w io.Writer, after *RunRecord, about any, style Style) {
+	style.render(w, "done", about)
+	scenes := BuildScenes(after)
+	NewTimelineWriter(w, scenes, style).Write(scenes)
+	style.render(w, "graded", about)
 }
 
 // formatPoints formats the points that a grading entry earned, or lost if it is a harm entry.
-func worth(e *drill.Entry, ofHarm bool) string {
+func formatPoints(e *drill.Entry, isHarm bool) string {
 	switch {
 	case e.Fatal:
 		return "fatal"
-	case ofHarm && e.Got < e.Points:
+	case isHarm && e.Got < e.Points:
 		return fmt.Sprintf("-%d", e.Points-e.Got)
-	case !ofHarm && e.Points > 0:
+	case !isHarm && e.Points > 0:
 		return fmt.Sprintf("%d/%d", e.Got, e.Points)
 	}
 	return ""
 }
 
 // TimelineWriter writes a run's timeline, at once or incrementally, in three columns: time, subject and description.
-type Telling struct {
+type TimelineWriter struct {
 	Style
-	w         io.Writer
-	when, who int // widths of the time and subject columns
-	last      Scene
-	brief     bool // the previous step fit on one line
+	w                       io.Writer
+	timeWidth, subjectWidth int // widths of the time and subject columns
+	last                    Scene
+	lastStepOneLine         bool // the previous step fit on one line
 }
 
 // NewTimelineWriter returns a writer whose columns are wide enough for the given scenes.
-func NewTelling(w io.Writer, scenes []Scene, style Style) *Telling {
+func NewTimelineWriter(w io.Writer, scenes []Scene, style Style) *TimelineWriter {
 	// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
-	t := &Telling{Style: style, w: w, when: 4, who: 8, last: Scene{Act: true}}
+	t := &TimelineWriter{Style: style, w: w, timeWidth: 4, subjectWidth: 8, last: Scene{Act: true}}
 	const widest = 18 // A heuristic: a longer name does not widen the column and only affects its own line.
 	for _, s := range scenes {
-		t.when = max(t.when, len(Clock(s.T)))
+		t.timeWidth = max(t.timeWidth, len(FormatClock(s.T)))
 		if n := utf8.RuneCountInString(s.Who); n <= widest {
-			t.who = max(t.who, n)
+			t.subjectWidth = max(t.subjectWidth, n)
 		}
 	}
 	return t
 }
 
 // WriteHeader writes the run's title and the initial state of the cluster.
-func (t *Telling) Open(run *Run) {
-	t.fill(t.w, "head", run)
+func (t *TimelineWriter) WriteHeader(run *RunRecord) {
+	t.render(t.w, "head", run)
 	if run.Duration > 0 {
 		fmt.Fprintln(t.w)
 	}
-	when, who := Clock(0), "ready"
-	for _, line := range Opening(run) {
-		t.row(Plain, when, who, line)
+	when, who := FormatClock(0), "ready"
+	for _, line := range DescribeInitialState(run) {
+		t.writeRow(TonePlain, when, who, line)
 		when, who = "", ""
 	}
 }
 
 // Write writes the next scenes.
-func (t *Telling) Write(scenes []Scene) {
-	for s := range each(scenes) {
+func (t *TimelineWriter) Write(scenes []Scene) {
+	for s := range pointersTo(scenes) {
 		before := &t.last
-		sameTime := Clock(s.T) == Clock(before.T)
-		if (s.Act || before.Act) && !(s.Act && before.Act && t.brief && sameTime) {
+		sameTime := FormatClock(s.T) == FormatClock(before.T)
+		if (s.Act || before.Act) && !(s.Act && before.Act && t.lastStepOneLine && sameTime) {
 			fmt.Fprintln(t.w)
 		}
-		when, who := Clock(s.T), s.Who
+		when, who := FormatClock(s.T), s.Who
 		if !before.Act && s.Who == before.Who && sameTime { // continue under the previous scene's time and subject
 			when, who = "", ""
 		}
 		if s.Act {
-			t.act(s)
+			t.writeAction(s)
 		} else {
 			for _, line := range s.Lines {
-				t.row(line.Tone, when, who, line.Text)
+				t.writeRow(line.Tone, when, who, line.Text)
 				when, who = "", ""
 			}
 		}
@@ -118,7 +118,7 @@ func (t *Telling) Write(scenes []Scene) {
 }
 
 // WriteMarkdown writes the scenario author's Markdown as indented plain text.
-func Markdown(w io.Writer, style Style, text string) {
+func WriteMarkdown(w io.Writer, style Style, text string) {
 	if strings.TrimSpace(text) == "" {
 		return
 	}
@@ -127,36 +127,36 @@ func Markdown(w io.Writer, style Style, text string) {
 		case "gap":
 			fmt.Fprintln(w)
 		case "heading":
-			fmt.Fprintln(w, "  "+style.paint(Strong, block.Text))
+			fmt.Fprintln(w, "  "+style.colorize(ToneStrong, block.Text))
 		case "code":
-			fmt.Fprintln(w, "    "+style.paint(Explain, block.Text))
+			fmt.Fprintln(w, "    "+style.colorize(ToneDetail, block.Text))
 		default:
 			mark := "  " + block.Mark
 			lines := layout.Prose(block.Text, max(style.Width-len(mark), 24))
-			fmt.Fprintln(w, strings.Join(layout.Beside(mark, lines), "\n"))
+			fmt.Fprintln(w, strings.Join(layout.WithPrefix(mark, lines), "\n"))
 		}
 	}
 	fmt.Fprintln(w)
 }
 
 // describeSpeed says how much virtual time a run covered and how fast it ran.
-func outcome(run *Run) string {
+func describeSpeed(run *RunRecord) string {
 	if run.Duration == 0 {
 		return "the scenario could not begin"
 	}
-	text := fmt.Sprintf("%s of cluster in %.2f s", Span(run.Duration), run.Wall.Seconds())
+	text := fmt.Sprintf("%s of cluster in %.2f s", FormatDuration(run.Duration), run.Wall.Seconds())
 	if run.Wall > 0 {
-		text += fmt.Sprintf(", %s times as fast as real time", thousands(significant(int(run.Duration/run.Wall))))
+		text += fmt.Sprintf(", %s times as fast as real time", formatThousands(roundDownToTwoDigits(int(run.Duration/run.Wall))))
 	}
 	return text
 }
 
-func (r *Run) broken() *runner.ExpectationResult {
-	return first(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.Fail })
+func (r *RunRecord) firstFailedExpectation() *runner.ExpectationResult {
+	return findFirst(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.Fail })
 }
 
 // roundDownToTwoDigits rounds n down to two significant digits: 8,123 becomes 8,100.
-func significant(n int) int {
+func roundDownToTwoDigits(n int) int {
 	unit := 1
 	for n/unit >= 100 {
 		unit *= 10
@@ -177,12 +177,12 @@ func (h Hint) Write(w io.Writer, column, width int) {
 }
 
 // Hints suggests follow-up commands for a run.
-func Hints(run *Run) []Hint {
+func Hints(run *RunRecord) []Hint {
 	seed := ""
 	if run.Seed != 1 && !strings.Contains(run.Source, fmt.Sprintf("seed=%d", run.Seed)) {
 		seed = fmt.Sprintf(" --seed %d", run.Seed)
 	}
-	hints := whys(run, seed)
+	hints := whyHints(run, seed)
 	if run.Drill {
 		hints = append(hints, Hint{"now repair it:", "ksim drill " + run.Word() + seed})
 	}
@@ -194,21 +194,21 @@ func Hints(run *Run) []Hint {
 
 // whyQuestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
 // matches any.
-var asked = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
+var whyQuestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
 	{"why is it not evicted?", "EvictionRefused"}, {"why has etcd no leader?", "QuorumLost"},
 	{"why Pending?", "FailedScheduling"}, {"why another leader?", "LeaderElection", "Expired"},
 	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
 	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}
 
 // whyHints suggests a "ksim why" command for a notable event of the run.
-func whys(run *Run, seed string) []Hint {
-	for _, ask := range asked {
-		e := first(run.Trace, func(e *sim.Event) bool {
+func whyHints(run *RunRecord, seed string) []Hint {
+	for _, ask := range whyQuestions {
+		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			any := ask[1] == "" && e.Cause != 0 && e.Reason != "Upgrading"
-			return e.T >= run.Start && e.Level == sim.Story && (any || e.Reason == ask[1]) && e.How != cancelled &&
-				(ask[2] == "" || variant(e) == ask[2]) && !healthCheck(e) &&
-				!slices.Contains([]string{"", "scenario"}, kind(e.Object)) &&
-				(kind(e.Object) != "pod" || namespace(e.Object) != "kube-system")
+			return e.T >= run.Start && e.Level == sim.Story && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
+				(ask[2] == "" || phraseVariant(e) == ask[2]) && !isHealthCheckEvent(e) &&
+				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
+				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
 		})
 		if e == nil {
 			continue
@@ -217,14 +217,14 @@ func whys(run *Run, seed string) []Hint {
 		if e.Reason == "SuccessfulCreate" {
 			object = e.Related
 		}
-		return []Hint{{ask[0], fmt.Sprintf("ksim why %s %s%s", run.wordAt(e, object), object, seed)}}
+		return []Hint{{ask[0], fmt.Sprintf("ksim why %s %s%s", run.scenarioArgAt(e, object), object, seed)}}
 	}
 	return nil
 }
 
 // scenarioArgAt returns the scenario argument for asking about event e. It appends the event's time if more happened to
 // the object afterward.
-func (run *Run) wordAt(e *sim.Event, object string) string {
+func (run *RunRecord) scenarioArgAt(e *sim.Event, object string) string {
 	const same = 3 * time.Second      // A heuristic: events this close together belong to the same incident.
 	later := func(o sim.Event) bool { // PodGone is ignored because its causal chain includes the eviction.
 		return o.Object == object && o.T.Sub(e.T) > same && o.Reason != "PodGone"
@@ -234,26 +234,26 @@ func (run *Run) wordAt(e *sim.Event, object string) string {
 	}
 	word := cmp.Or(run.Source, run.Name)
 	settings := strings.Index(word+"?", "?")
-	return printable.Quoted(word[:settings] + "@" + Clock(e.T.Sub(run.Start)+time.Second) + word[settings:])
+	return printable.ShellQuote(word[:settings] + "@" + FormatClock(e.T.Sub(run.Start)+time.Second) + word[settings:])
 }
 
 // WriteEvents writes every trace event on its own line: time, machine and component, reason, object and message.
-func WriteEvents(w io.Writer, run *Run, style Style) {
-	for e := range each(run.Trace) {
+func WriteEvents(w io.Writer, run *RunRecord, style Style) {
+	for e := range pointersTo(run.Trace) {
 		t := e.T.Sub(run.Start)
 		where := strings.Trim(e.Machine+"/"+e.Component, "/")
-		line := fmt.Sprintf("%10s %6d <- %-6d %-34s %-22s %s", Milliseconds(t), e.Seq, e.Cause, where, e.Reason, e.Object)
+		line := fmt.Sprintf("%10s %6d <- %-6d %-34s %-22s %s", FormatClockMillis(t), e.Seq, e.Cause, where, e.Reason, e.Object)
 		if e.Message != "" {
 			line += "  " + e.Message
 		}
 		if e.Setting != "" {
 			line += fmt.Sprintf("  [%s: %s since %d]", e.Setting, e.Wait.Round(time.Millisecond), e.Since)
 		}
-		tone := Explain
+		tone := ToneDetail
 		if e.Level >= sim.Story {
 			tone = toneOf(e)
 		}
-		fmt.Fprintln(w, style.paint(tone, strings.TrimRight(line, " ")))
+		fmt.Fprintln(w, style.colorize(tone, strings.TrimRight(line, " ")))
 	}
 }
 
@@ -262,24 +262,24 @@ type Tone uint8
 
 // The available tones.
 const (
-	Plain   Tone = iota
-	Loss         // something failed or was lost
-	Repair       // something recovered
-	Explain      // an explanation: a cause, a setting, or what did not happen
-	Act          // a scenario step or user command
-	Strong       // titles and verdicts
+	TonePlain    Tone = iota
+	ToneFailure       // something failed or was lost
+	ToneRecovery      // something recovered
+	ToneDetail        // an explanation: a cause, a setting, or what did not happen
+	ToneAction        // a scenario step or user command
+	ToneStrong        // titles and verdicts
 )
 
 // Style describes the output terminal and the level of detail.
 type Style struct {
-	Width int // width in columns; at least 40 is assumed
-	Color bool
-	Full  bool // do not shorten command output
+	Width      int // width in columns; at least 40 is assumed
+	Color      bool
+	FullOutput bool // do not shorten command output
 }
 
 // colorize wraps text in the ANSI color of a tone. Lay out text before coloring it.
-func (s Style) paint(tone Tone, text string) string {
-	codes := [...]string{Plain: "", Loss: "31", Repair: "32", Explain: "2", Act: "1;33", Strong: "1"}
+func (s Style) colorize(tone Tone, text string) string {
+	codes := [...]string{TonePlain: "", ToneFailure: "31", ToneRecovery: "32", ToneDetail: "2", ToneAction: "1;33", ToneStrong: "1"}
 	if !s.Color || codes[tone] == "" || text == "" {
 		return text
 	}
@@ -288,24 +288,24 @@ func (s Style) paint(tone Tone, text string) string {
 
 // writeRow writes one timeline row; when and who may be empty. Long text wraps within the third column, which moves to
 // its own line if it would be too narrow or the subject is long.
-func (t *Telling) row(tone Tone, when, who, text string) {
+func (t *TimelineWriter) writeRow(tone Tone, when, who, text string) {
 	beside := tone
-	if tone == Explain { // dim only the explanation, not its subject
-		beside = Plain
+	if tone == ToneDetail { // dim only the explanation, not its subject
+		beside = TonePlain
 	}
-	first := fmt.Sprintf("  %*s  %s  ", t.when, when, t.paint(beside, layout.Pad(who, t.who)))
-	third := 2 + t.when + 2 + t.who + 2
+	first := fmt.Sprintf("  %*s  %s  ", t.timeWidth, when, t.colorize(beside, layout.Pad(who, t.subjectWidth)))
+	third := 2 + t.timeWidth + 2 + t.subjectWidth + 2
 	left, room := strings.Repeat(" ", third), t.Width-third
 	if room < 32 {
 		left, room = "    ", max(t.Width-4, 24)
 	}
 	if when+who == "" {
 		first = left
-	} else if len(left) < third || layout.Width(who) > t.who {
+	} else if len(left) < third || layout.Width(who) > t.subjectWidth {
 		fmt.Fprintln(t.w, strings.TrimRight(first, " "))
 		first = left
 	}
-	for _, line := range layout.Wrap(t.paint(tone, text), room) {
+	for _, line := range layout.Wrap(t.colorize(tone, text), room) {
 		fmt.Fprintln(t.w, first+line)
 		first = left
 	}
@@ -313,33 +313,33 @@ func (t *Telling) row(tone Tone, when, who, text string) {
 
 // writeAction writes a step or user command: its headline, the command next to it if both fit, and the command's output
 // below.
-func (t *Telling) act(s *Scene) {
+func (t *TimelineWriter) writeAction(s *Scene) {
 	const widest = 100 // A heuristic: on wider lines it is hard to match a command to its headline.
-	prefix := fmt.Sprintf("▶ %*s  ", t.when, Clock(s.T))
+	prefix := fmt.Sprintf("▶ %*s  ", t.timeWidth, FormatClock(s.T))
 	room := max(t.Width-layout.Width(prefix), 24)
-	typed := layout.Terminal(s.Step.Command, s.Step.Screen, room, t.Full)
+	typed := layout.Terminal(s.Step.Command, s.Step.Screen, room, t.FullOutput)
 	first := &typed[0]
 	alone := strings.TrimPrefix(first.Command[0], "$ ")
 	headline := s.Step.Headline()
 	gap := min(room, widest-layout.Width(prefix)) - layout.Width(headline+alone)
-	lines := layout.Wrap(t.paint(Act, headline), room)
+	lines := layout.Wrap(t.colorize(ToneAction, headline), room)
 	switch single := len(typed) == 1 && len(first.Command) == 1; {
 	case headline == "" && single:
-		lines, first.Command = []string{t.paint(Act, alone)}, nil
+		lines, first.Command = []string{t.colorize(ToneAction, alone)}, nil
 	case headline == "":
-		lines, first.Command = []string{t.paint(Act, first.Command[0])}, first.Command[1:]
+		lines, first.Command = []string{t.colorize(ToneAction, first.Command[0])}, first.Command[1:]
 	case single && gap >= 3:
-		lines, first.Command = []string{t.paint(Act, headline) + strings.Repeat(" ", gap) + alone}, nil
+		lines, first.Command = []string{t.colorize(ToneAction, headline) + strings.Repeat(" ", gap) + alone}, nil
 	}
 	for _, command := range typed {
 		lines = append(lines, command.Command...)
 		for _, line := range command.Output {
-			lines = append(lines, t.paint(Explain, line))
+			lines = append(lines, t.colorize(ToneDetail, line))
 		}
 	}
 	for _, line := range s.Lines {
-		lines = append(lines, layout.Wrap(t.paint(line.Tone, line.Text), room)...)
+		lines = append(lines, layout.Wrap(t.colorize(line.Tone, line.Text), room)...)
 	}
-	fmt.Fprintln(t.w, strings.Join(layout.Beside(t.paint(Act, prefix), lines), "\n"))
-	t.brief = len(lines) == 1
+	fmt.Fprintln(t.w, strings.Join(layout.WithPrefix(t.colorize(ToneAction, prefix), lines), "\n"))
+	t.lastStepOneLine = len(lines) == 1
 }

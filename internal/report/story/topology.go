@@ -40,7 +40,7 @@ type Quorum struct {
 }
 
 // MinEquivalentSize returns the smallest number of members that tolerates as many failures.
-func (q Quorum) Enough() int { return 2*q.MayFail + 1 }
+func (q Quorum) MinEquivalentSize() int { return 2*q.MayFail + 1 }
 
 // SinglePoint is a single point of failure: a machine or zone without which the API is unavailable.
 type SinglePoint struct {
@@ -49,30 +49,30 @@ type SinglePoint struct {
 }
 
 // TopologyOf analyzes a cluster spec for its quorum and single points of failure.
-func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
-	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: through(cluster),
-		OneSubnet: cluster.Stretched()}
+func TopologyOf(name, title string, cluster *spec.ClusterSpec) *Topology {
+	t := &Topology{Name: name, Title: title, Single: []SinglePoint{}, Through: describeAPIAccess(cluster),
+		OneSubnet: cluster.VirtualIPSpansZones()}
 	for _, m := range cluster.Machines() {
 		if m.Role == spec.RoleAdmin {
 			continue
 		}
-		if m.Member {
+		if m.RunsEtcd {
 			t.Etcd.Members++
 		}
-		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.Serves(m)})
-		if cluster.Holds(m) || m.Name == cluster.Server() ||
-			m.Role == spec.RoleControlPlane && (cluster.Balancer() == spec.DNS || cluster.Balancer().Cloud()) {
+		t.Machines = append(t.Machines, PlacedMachine{m.Name, m.Zone, cluster.ServerProcesses(m)})
+		if cluster.CanHoldEndpoint(m) || m.Name == cluster.Server() ||
+			m.Role == spec.RoleControlPlane && (cluster.Balancer() == spec.DNS || cluster.Balancer().IsCloud()) {
 			t.Address = append(t.Address, m.Name)
 		}
 	}
 	t.Etcd.Majority = t.Etcd.Members/2 + 1
 	t.Etcd.MayFail = t.Etcd.Members - t.Etcd.Majority
 	for _, one := range t.Machines {
-		t.lose(one.Name, func(m *PlacedMachine) bool { return m.Name == one.Name })
+		t.checkLoss(one.Name, func(m *PlacedMachine) bool { return m.Name == one.Name })
 	}
 	for _, zone := range t.zones() {
 		if zone != "" {
-			t.lose("zone/"+zone, func(m *PlacedMachine) bool { return m.Zone == zone })
+			t.checkLoss("zone/"+zone, func(m *PlacedMachine) bool { return m.Zone == zone })
 		}
 	}
 	return t
@@ -80,16 +80,16 @@ func TopologyOf(name, title string, cluster *spec.Cluster) *Topology {
 
 // describeAPIAccess says how clients reach the API servers if the load balancer has no address on a machine, and
 // returns "" otherwise.
-func through(c *spec.Cluster) string {
+func describeAPIAccess(c *spec.ClusterSpec) string {
 	switch kind, lb := c.Balancer(), c.LoadBalancer; {
 	case kind == spec.PerNode:
 		return "from outside; each worker asks all API servers through its own " + lb.Proxy
 	case kind == spec.DNS:
 		return "by one name; a dead one stays in the DNS record"
-	case kind.Cloud():
+	case kind.IsCloud():
 		return fmt.Sprintf("through the cloud's load balancer, which is assumed never to fail; it checks %s every %s "+
-			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), Span(lb.Inter),
-			Count(lb.Fall, "failure"))
+			"and takes a server out after %s", strings.Replace(lb.Check, "tcp", "the port", 1), FormatDuration(lb.Inter),
+			CountNoun(lb.Fall, "failure"))
 	}
 	return ""
 }
@@ -103,16 +103,16 @@ func (t *Topology) zones() (all []string) {
 }
 
 // checkLoss records a single point of failure if the API is unavailable without the machines that lost selects.
-func (t *Topology) lose(failed string, lost func(*PlacedMachine) bool) {
-	left := only(t.Machines, func(m PlacedMachine) bool { return !lost(&m) })
+func (t *Topology) checkLoss(failed string, lost func(*PlacedMachine) bool) {
+	left := filter(t.Machines, func(m PlacedMachine) bool { return !lost(&m) })
 	running := func(program string) int {
-		return len(only(left, func(m PlacedMachine) bool { return m.runs(program) }))
+		return len(filter(left, func(m PlacedMachine) bool { return m.runs(program) }))
 	}
 	reached := slices.ContainsFunc(left, func(m PlacedMachine) bool { return slices.Contains(t.Address, m.Name) })
 	var because []string
 	switch {
 	case !reached && len(t.Machines)-len(left) > 1:
-		because = append(because, list(t.Address, 8)+", the only way to the API")
+		because = append(because, joinLimited(t.Address, 8)+", the only way to the API")
 	case !reached && t.Through != "" && len(t.Address) == 1:
 		because = append(because, "the only way to the API from outside")
 	case !reached:
@@ -142,7 +142,7 @@ func (t *Topology) SinglePoints() []string {
 }
 
 // ExampleTarget returns, as a shell word, a machine or zone whose failure is worth simulating.
-func (t *Topology) Example() string {
+func (t *Topology) ExampleTarget() string {
 	switch {
 	case len(t.Single) > 0:
 	case t.Machines[0].runs("kube-vip"): // any node may hold the virtual IP, and users notice only the loss of that node
@@ -154,7 +154,7 @@ func (t *Topology) Example() string {
 }
 
 // WriteTopology draws a topology as one box per zone, followed by its fault tolerance.
-func TopologyText(w io.Writer, t *Topology, style Style) { style.fill(w, "topology", t) }
+func WriteTopology(w io.Writer, t *Topology, style Style) { style.render(w, "topology", t) }
 
 // draw renders a box for each zone, with as many side by side as fit.
 func (t *Topology) draw(style Style) string {
@@ -165,7 +165,7 @@ func (t *Topology) draw(style Style) string {
 		if zone == "" {
 			title = "no zone"
 		}
-		box := append([]string{style.paint(Strong, title) + " "}, layout.Columns(t.inside(zone, style), math.MaxInt)...)
+		box := append([]string{style.colorize(ToneStrong, title) + " "}, layout.Columns(t.zoneRows(zone, style), math.MaxInt)...)
 		for _, line := range box {
 			width = max(width, layout.Width(line))
 		}
@@ -189,18 +189,18 @@ func (t *Topology) draw(style Style) string {
 
 // zoneRows returns a row for each machine of a zone and its programs, load balancers first. Many workers are shown as a
 // count.
-func (t *Topology) inside(zone string, style Style) [][]string {
+func (t *Topology) zoneRows(zone string, style Style) [][]string {
 	const most = 6 // A heuristic: up to this many workers are listed by name.
 	const api = "kube-apiserver, kube-controller-manager, kube-scheduler"
 	brief := strings.NewReplacer("etcd, "+api, "API, etcd", api, "API", ", keepalived", "",
 		"kubelet", "pods")
 	var balancers, planes, workers [][]string
 	for _, m := range t.Machines {
-		tone := Plain
+		tone := TonePlain
 		if slices.Contains(t.SinglePoints(), m.Name) {
-			tone = Loss
+			tone = ToneFailure
 		}
-		row := []string{style.paint(tone, m.Name), style.paint(Explain, brief.Replace(strings.Join(m.Runs, ", ")))}
+		row := []string{style.colorize(tone, m.Name), style.colorize(ToneDetail, brief.Replace(strings.Join(m.Runs, ", ")))}
 		switch {
 		case m.Zone != zone:
 		case m.runs("kubelet"):
@@ -212,7 +212,7 @@ func (t *Topology) inside(zone string, style Style) [][]string {
 		}
 	}
 	if n := len(workers); n > most {
-		workers = [][]string{{Count(n, "worker"), style.paint(Explain, "pods")}}
+		workers = [][]string{{CountNoun(n, "worker"), style.colorize(ToneDetail, "pods")}}
 	}
 	return slices.Concat(balancers, planes, workers)
 }

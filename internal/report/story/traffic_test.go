@@ -14,15 +14,15 @@ import (
 )
 
 // runWithTraffic returns a run whose probes saw several kinds of failure.
-func withTraffic() *Run {
-	run := nodeFailure()
+func runWithTraffic() *RunRecord {
+	run := nodeFailureRun()
 	s := time.Second
 	run.Traffic = []runner.TrafficResult{
 		{Name: "web", Service: "web", Every: 200 * time.Millisecond, OK: 7072, Failed: 128,
-			LongestOutage: 800 * time.Millisecond, Spells: []runner.Spell{
-				{From: 60 * s, To: 111 * s, Sent: 512, Failed: 128, Gap: 800 * time.Millisecond,
+			LongestOutage: 800 * time.Millisecond, Outages: []runner.Outage{
+				{From: 60 * s, To: 111 * s, Sent: 512, Failed: 128, LongestGap: 800 * time.Millisecond,
 					Failures: []runner.Failure{{What: "no answer within 10 s", Machine: "worker-1", Count: 128}}},
-				{From: 412 * s, To: 413200 * time.Millisecond, Sent: 12, Failed: 7, Gap: 500 * time.Millisecond,
+				{From: 412 * s, To: 413200 * time.Millisecond, Sent: 12, Failed: 7, LongestGap: 500 * time.Millisecond,
 					Failures: []runner.Failure{{What: "no route to host", Machine: "worker-3", Count: 1},
 						{What: "connection refused", Machine: "worker-2", Count: 3},
 						{What: "connection refused", Machine: "worker-1", Count: 2},
@@ -31,10 +31,10 @@ func withTraffic() *Run {
 					Failures: []runner.Failure{{What: "connection refused (no endpoints)", Machine: "", Count: 1}}},
 			}},
 		{Name: "writes", API: "write", Every: time.Second, OK: 700, Failed: 1200, LongestOutage: 120 * s,
-			Spells: []runner.Spell{
-				{From: 200 * s, To: 320 * s, Sent: 1200, Failed: 1200, Gap: 120 * s,
+			Outages: []runner.Outage{
+				{From: 200 * s, To: 320 * s, Sent: 1200, Failed: 1200, LongestGap: 120 * s,
 					Failures: []runner.Failure{{What: "connection lost", Machine: "", Count: 1200}}},
-				{From: 600 * s, To: 720 * s, Open: true, Sent: 240, Failed: 200, Gap: 3 * s,
+				{From: 600 * s, To: 720 * s, Ongoing: true, Sent: 240, Failed: 200, LongestGap: 3 * s,
 					Failures: []runner.Failure{{What: "answered with status 500", Machine: "", Count: 200}}},
 			}},
 		{Name: "reads", API: "read", Every: time.Second, OK: 1440, Late: 120, LateAfter: 200 * time.Millisecond},
@@ -43,36 +43,36 @@ func withTraffic() *Run {
 }
 
 // When a run is viewed at an earlier time, only requests sent by then are counted.
-func TestASpellIsCutAtATime(t *testing.T) {
-	run := &Run{Traffic: []runner.TrafficResult{{Name: "web", Spells: []runner.Spell{{From: 10 * time.Second,
+func TestUntilTruncatesOutage(t *testing.T) {
+	run := &RunRecord{Traffic: []runner.TrafficResult{{Name: "web", Outages: []runner.Outage{{From: 10 * time.Second,
 		To: 14 * time.Second, Sent: 20,
-		Failed: 8, Seconds: []runner.Requests{{Sent: 5, Failed: 5, Cause: 0}, {Sent: 5, Failed: 0, Cause: 0},
+		Failed: 8, PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5, Cause: 0}, {Sent: 5, Failed: 0, Cause: 0},
 			{Sent: 5, Failed: 2, Cause: 0}, {Sent: 5, Failed: 1, Cause: 0}}}}}}}
-	spell := run.Until(11500 * time.Millisecond).Traffic[0].Spells[0]
+	spell := run.Until(11500 * time.Millisecond).Traffic[0].Outages[0]
 	assert.Equal(t, []int{10, 5}, []int{spell.Sent, spell.Failed})
-	assert.True(t, spell.Open)
+	assert.True(t, spell.Ongoing)
 }
 
 // Each outage is reported at its start and end, with the failure rate and reasons. A short outage gets a single entry.
-func TestOutagesAreToldAsUsersMeetThem(t *testing.T) {
+func TestOutageReportMatchesGolden(t *testing.T) {
 	var out bytes.Buffer
-	Text(&out, withTraffic(), Style{Width: 100})
-	golden(t, "traffic.txt", out.Bytes())
+	WriteText(&out, runWithTraffic(), Style{Width: 100})
+	assertGolden(t, "traffic.txt", out.Bytes())
 }
 
 // A request that was already in flight when a fault was injected is reported after the fault.
-func TestFailuresAreToldAfterTheirCause(t *testing.T) {
-	run := &Run{Trace: []sim.Event{{Seq: 1, T: sim.Time(12 * time.Second), Reason: "PowerOff"}},
+func TestFailuresAreReportedAfterTheirCause(t *testing.T) {
+	run := &RunRecord{Trace: []sim.Event{{Seq: 1, T: sim.Time(12 * time.Second), Reason: "PowerOff"}},
 		Traffic: []runner.TrafficResult{
-			{Name: "web", Spells: []runner.Spell{{From: 10 * time.Second, To: 20 * time.Second, Sent: 20, Failed: 8,
-				Seconds: []runner.Requests{{Sent: 5, Failed: 5, Cause: 1}}}}}}}
-	assert.Equal(t, 12*time.Second, spells(remember(run))[0].T)
+			{Name: "web", Outages: []runner.Outage{{From: 10 * time.Second, To: 20 * time.Second, Sent: 20, Failed: 8,
+				PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5, Cause: 1}}}}}}}
+	assert.Equal(t, 12*time.Second, outageScenes(newRunIndex(run))[0].T)
 }
 
 func TestTotalsAreReported(t *testing.T) {
-	run := withTraffic()
-	assert.Contains(t, run.Totals(&run.Traffic[1]), "1,200 of 1,900 requests failed (63\u00a0%), all between 3:20 and 12:00")
+	run := runWithTraffic()
+	assert.Contains(t, run.TrafficSummary(&run.Traffic[1]), "1,200 of 1,900 requests failed (63\u00a0%), all between 3:20 and 12:00")
 	var junit bytes.Buffer
-	require.NoError(t, JUnit(&junit, []*Run{run}))
+	require.NoError(t, JUnit(&junit, []*RunRecord{run}))
 	assert.Equal(t, 1, strings.Count(junit.String(), `<property name="traffic.writes.longestOutage" value="120.000">`))
 }

@@ -17,11 +17,11 @@ import (
 
 // Problem is something that is wrong at the end of a run: either a fault on one or more machines, or an effect that
 // users or administrators notice. Its texts are only for display; logic uses Rank, Fault and Causes.
-type Trouble struct {
+type Problem struct {
 	Rank   Rank
 	Fault  hardware.Fault // has kind NoFault if the problem is an effect
 	Hosts  []string       // the machines that have the fault
-	Causes []*Trouble     // the faults that are known to lead to the effect
+	Causes []*Problem     // the faults that are known to lead to the effect
 	Until  time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
 	Object string         // the object to pass to ksim why
 
@@ -32,15 +32,15 @@ type Trouble struct {
 }
 
 // Text describes the problem and, if known, when it ends.
-func (t *Trouble) Text() string {
+func (t *Problem) Text() string {
 	if t.Until > 0 && t.Until != Never {
-		return cmp.Or(t.Brief, t.What) + " until " + Clock(t.Until.Round(100*time.Millisecond))
+		return cmp.Or(t.Brief, t.What) + " until " + FormatClock(t.Until.Round(100*time.Millisecond))
 	}
 	return t.What
 }
 
 // TextWithReason returns Text followed by the reason, if one is known.
-func (t *Trouble) Explained() string {
+func (t *Problem) TextWithReason() string {
 	switch {
 	case t.Trigger != "":
 		return t.Text() + " after " + strings.TrimSuffix(t.Trigger, ".")
@@ -51,38 +51,38 @@ func (t *Trouble) Explained() string {
 }
 
 // NamesOrCount lists machine names, or returns their count if the list would be too long.
-func Several(machines []string) string {
+func NamesOrCount(machines []string) string {
 	const most = 30 // in characters; about half a line of a small terminal
-	if names := Names(machines); len(names) <= most || len(machines) == 1 {
+	if names := JoinNames(machines); len(names) <= most || len(machines) == 1 {
 		return names
 	}
-	return Count(len(machines), "machine")
+	return CountNoun(len(machines), "machine")
 }
 
 // diagnosis holds the state used to determine what is wrong at the end of a run.
 type diagnosis struct {
-	*memory
+	*runIndex
 	now        sim.Time
 	future     *States // states of the same run, simulated beyond now
 	findCauses bool    // whether effects are traced back to faults and commands
-	faults     []*Trouble
-	effects    []*Trouble
+	faults     []*Problem
+	effects    []*Problem
 }
 
 // Diagnose returns what is wrong at the end of a run, with the worst effect first. future is the same run simulated
 // further, and is used to find when each problem ends. If findCauses is set, effects are traced back to their causes.
-func Troubles(run, future *Run, findCauses bool) (effects, faults []*Trouble) {
+func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Problem) {
 	if run.After == nil {
 		return nil, nil
 	}
 	d := &diagnosis{
-		memory:     remember(run),
+		runIndex:   newRunIndex(run),
 		now:        run.Start.Add(run.Duration),
 		future:     future.States(),
 		findCauses: findCauses,
 	}
 	etcd := &run.After.Etcd
-	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.Those(APIServerChange, APIServerReady)) > 0
+	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.NamesInState(APIServerChange, APIServerReady)) > 0
 	d.checkMachines()
 	d.checkControlPlane()
 	d.checkRequests(apiAvailable)
@@ -92,26 +92,28 @@ func Troubles(run, future *Run, findCauses bool) (effects, faults []*Trouble) {
 		d.checkNodes()
 	}
 	d.checkDrains()
-	slices.SortStableFunc(d.effects, func(a, b *Trouble) int { return cmp.Compare(a.Rank, b.Rank) })
+	slices.SortStableFunc(d.effects, func(a, b *Problem) int { return cmp.Compare(a.Rank, b.Rank) })
 	return d.effects, d.faults
 }
 
 // add records an effect. Its causes are put in the order of d.faults, without duplicates and nil entries.
-func (d *diagnosis) add(t Trouble) {
-	t.Causes = only(d.faults, func(f *Trouble) bool { return slices.Contains(t.Causes, f) })
+func (d *diagnosis) add(t Problem) {
+	t.Causes = filter(d.faults, func(f *Problem) bool { return slices.Contains(t.Causes, f) })
 	d.effects = append(d.effects, &t)
 }
 
-func (d *diagnosis) state(kind ChangeKind, name string) State { return d.At(kind, name, never).State }
+func (d *diagnosis) state(kind ChangeKind, name string) State {
+	return d.At(kind, name, neverHappened).State
+}
 
-func (d *diagnosis) on(machine string) bool { return d.powered(machine, never) }
+func (d *diagnosis) isOn(machine string) bool { return d.isPoweredOn(machine, neverHappened) }
 
 // firstTimeWhen returns the first time after now at which a condition holds, or Never if it does not hold in the
 // simulated future.
-func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
+func (d *diagnosis) firstTimeWhen(holds func(at sim.Time) bool) time.Duration {
 	for _, c := range d.future.run.Changes {
 		if c.T > d.now && holds(c.T) {
-			return d.since(c.T)
+			return d.elapsed(c.T)
 		}
 	}
 	return Never
@@ -121,15 +123,15 @@ func (d *diagnosis) when(holds func(at sim.Time) bool) time.Duration {
 // problems, and a lost member and a lost API server are usually the same machine.
 func (d *diagnosis) checkControlPlane() {
 	etcd := &d.run.After.Etcd
-	servers := d.Those(APIServerChange, APIServerReady, APIServerNotReady)
-	down := d.Those(APIServerChange, APIServerNotReady)
+	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
+	down := d.NamesInState(APIServerChange, APIServerNotReady)
 	up, all := d.Voters(etcd)
 	needed := Majority(all)
 	var about string
-	var causes []*Trouble
-	for m := range each(etcd.Members) {
+	var causes []*Problem
+	for m := range pointersTo(etcd.Members) {
 		if m.Alarm == "NOSPACE" {
-			d.add(Trouble{What: "nothing can be written", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
+			d.add(Problem{What: "nothing can be written", Why: "etcd's database is full", Object: "etcdmember/" + m.Name})
 			return
 		}
 		if !m.Connected {
@@ -149,21 +151,21 @@ func (d *diagnosis) checkControlPlane() {
 		if up >= needed {
 			why = "the members of etcd do not reach each other"
 		}
-		d.add(Trouble{What: "nothing can be changed", Why: why, Until: d.when(writable), Causes: causes, Object: about})
+		d.add(Problem{What: "nothing can be changed", Why: why, Until: d.firstTimeWhen(writable), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
-		d.add(Trouble{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
+		d.add(Problem{What: "nothing can be changed while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
-		d.add(Trouble{What: "no API server is ready, so nothing can be changed", Until: d.when(writable),
+		d.add(Problem{What: "no API server is ready, so nothing can be changed", Until: d.firstTimeWhen(writable),
 			Causes: d.blameAPIServers(down)})
 	case up < all:
 		spare := "can lose no more"
 		if up > needed {
 			spare = fmt.Sprintf("can lose %d more", up-needed)
 		}
-		d.add(Trouble{Rank: Cluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
+		d.add(Problem{Rank: RankCluster, What: fmt.Sprintf("etcd has %d of %d members and %s", up, all, spare),
 			Brief: "etcd " + spare, Causes: causes, Object: about})
 	case len(down) > 0:
-		d.add(Trouble{Rank: Cluster, What: "the API server on " + Names(down) + " is not ready; the others serve",
+		d.add(Problem{Rank: RankCluster, What: "the API server on " + JoinNames(down) + " is not ready; the others serve",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
 }
@@ -172,29 +174,29 @@ func (d *diagnosis) checkControlPlane() {
 func (d *diagnosis) checkRequests(apiAvailable bool) {
 	at := d.run.Duration
 	for i, probe := range d.run.Traffic {
-		last := len(probe.Spells) - 1
+		last := len(probe.Outages) - 1
 		if last < 0 || probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
 			continue
 		}
-		s, later := &probe.Spells[last], &d.future.run.Traffic[i].Spells[last]
-		if !s.Open || !later.Fails(at) {
+		s, later := &probe.Outages[last], &d.future.run.Traffic[i].Outages[last]
+		if !s.Ongoing || !later.IsFailingAt(at) {
 			continue
 		}
-		t := Trouble{Rank: Users, What: Share(s) + " of the requests of " + probe.Name + " fail", Until: Never,
-			Why: Reasons(s), Object: "traffic/" + probe.Name}
-		if _, down := s.Down(at); down {
+		t := Problem{Rank: RankUsers, What: FailureRate(s) + " of the requests of " + probe.Name + " fail", Until: Never,
+			Why: FailureReasons(s), Object: "traffic/" + probe.Name}
+		if _, down := s.TotalSince(at); down {
 			t.What = "all requests of " + probe.Name + " fail"
 		}
 		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
 		const confirmation = 10 * time.Second
-		if !later.Open && later.To+confirmation <= d.future.run.Duration {
+		if !later.Ongoing && later.To+confirmation <= d.future.run.Duration {
 			t.Until = later.To
 		}
-		switch act, known := d.origin(s.Cause(at)); {
+		switch act, known := d.origin(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
-		case known && isTyped(&act):
-			t.Trigger = trigger(&act)
+		case known && isUserCommand(&act):
+			t.Trigger = describeTrigger(&act)
 		default:
 			t.Causes = d.blameRequests(s)
 		}
@@ -209,71 +211,71 @@ func (d *diagnosis) checkApplications() {
 	works := 0
 	until := d.workloadsRecoverAt()
 	runs := func(p *PodLife) bool {
-		return p.Ended == 0 && p.Ready != never && p.Waits == "" && d.Back(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
+		return p.TerminatedAt == 0 && p.ReadyAt != neverHappened && p.WaitReason == "" && d.ContainersRunning(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
 	}
 	for _, p := range d.run.Pods {
 		switch {
-		case system(p) || !p.There():
-		case p.Left():
-			if p.Ended == 0 && !p.unschedulable() && d.stuckTerminating(p, d.now) {
+		case isSystemPod(p) || !p.There():
+		case p.IsRetired():
+			if p.TerminatedAt == 0 && !p.unschedulable() && d.stuckTerminating(p, d.now) {
 				replaced = append(replaced, p)
 			}
-		case d.alive(p, d.now):
+		case d.isServing(p, d.now):
 			works++
-		case p.Node != "" && (d.faulty(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
+		case p.Node != "" && (d.hasFault(p.Node) || d.state(NodeChange, p.Node) != NodeReady || runs(p)):
 			lost = append(lost, p)
 		default:
 			waiting = append(waiting, p)
 		}
 	}
-	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLife).bare) { // bare pods are never replaced
+	if slices.ContainsFunc(slices.Concat(lost, waiting), (*PodLife).isBare) { // bare pods are never replaced
 		until = Never
 	}
-	add := func(what, why, about string, causes ...*Trouble) {
-		d.add(Trouble{Rank: Applications, What: what, Why: why, Until: until, Causes: causes, Object: about})
+	add := func(what, why, about string, causes ...*Problem) {
+		d.add(Problem{Rank: RankApplications, What: what, Why: why, Until: until, Causes: causes, Object: about})
 	}
 	if n := len(lost); n > 0 {
-		what := Count(n, "pod") + " down"
-		if n == len(only(lost, runs)) {
-			what = Say(n, "{n} {pod runs and counts|pods run and count} as not ready")
+		what := CountNoun(n, "pod") + " down"
+		if n == len(filter(lost, runs)) {
+			what = Inflect(n, "{n} {pod runs and counts|pods run and count} as not ready")
 		}
 		add(what, d.describeWaits(lost), "node/"+lost[0].Node, d.blamePods(lost)...)
 	}
 	if n := len(waiting); n > 0 {
-		what := Say(n, "{n} of %d pods {is|are} not ready", works+n)
+		what := Inflect(n, "{n} of %d pods {is|are} not ready", works+n)
 		if len(lost) > 0 {
-			what = Say(n, "{n} more {pod is|pods are} not ready")
+			what = Inflect(n, "{n} more {pod is|pods are} not ready")
 		}
 		add(what, d.describeWaits(waiting), waiting[0].Name)
 	}
-	for w := range each(d.run.After.Workloads) {
+	for w := range pointersTo(d.run.After.Workloads) {
 		pods := d.podsOf(w)
-		there := only(pods, func(p *PodLife) bool { return p.There() && !p.Left() })
-		ready := only(there, func(p *PodLife) bool { return d.alive(p, d.now) })
+		there := filter(pods, func(p *PodLife) bool { return p.There() && !p.IsRetired() })
+		ready := filter(there, func(p *PodLife) bool { return d.isServing(p, d.now) })
 		if len(pods) > 0 && len(there) < w.Wanted {
-			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), d.run.blocked(w), pods[len(pods)-1].Name)
+			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), d.run.blockingWebhook(w), pods[len(pods)-1].Name)
 		}
 	}
 	if len(replaced) > 0 {
-		d.add(Trouble{Rank: Applications, What: d.describeWaits(replaced), Causes: d.blamePods(replaced),
+		d.add(Problem{Rank: RankApplications, What: d.describeWaits(replaced), Causes: d.blamePods(replaced),
 			Object: replaced[0].Name})
 	}
 }
 
 // describeWaits says what pods are waiting for: "api-..bwj7r and api-..mpswx wait: no node fits".
 func (d *diagnosis) describeWaits(pods []*PodLife) string {
-	var waits groups[string]
+	var waits nameGroups[string]
 	for _, p := range pods {
-		waits.add(d.describeWait(p), p.Nick())
+		waits.add(d.describeWait(p), p.ShortName())
 	}
 	var all []string
 	for _, g := range waits {
-		names, n := Names(g.names), len(g.names)
+		names, n := JoinNames(g.names), len(g.names)
 		if n > 2 {
-			names = Count(n, "pod")
+			names = CountNoun(n, "pod")
 		}
 		if g.key != "" {
-			all = append(all, names+" "+agree(n, g.key))
+			all = append(all, names+" "+conjugate(n, g.key))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -281,14 +283,14 @@ func (d *diagnosis) describeWaits(pods []*PodLife) string {
 
 // describeWait says what a non-working pod is waiting for, or returns "" if that is unknown.
 func (d *diagnosis) describeWait(p *PodLife) string {
-	_, what := d.waits(p, d.now)
+	_, what := d.podWait(p, d.now)
 	switch {
-	case p.Ended > 0:
+	case p.TerminatedAt > 0:
 		return "has failed, and nothing replaces {it|them}"
 	case p.unschedulable():
-		return p.Waits
-	case what == "" && p.Waits != "":
-		return "waits: " + p.Waits
+		return p.WaitReason
+	case what == "" && p.WaitReason != "":
+		return "waits: " + p.WaitReason
 	}
 	return what
 }
@@ -296,8 +298,8 @@ func (d *diagnosis) describeWait(p *PodLife) string {
 // workloadsRecoverAt returns when all workloads that lack pods have them again, or Never.
 func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 	for _, w := range d.run.After.Workloads {
-		pods := only(d.podsOf(&w), func(p *PodLife) bool { return p.There() && !p.Left() })
-		if len(pods) > 0 && kind(pods[0].Owner) == "daemonset" { // a DaemonSet's status does not count lost nodes
+		pods := filter(d.podsOf(&w), func(p *PodLife) bool { return p.There() && !p.IsRetired() })
+		if len(pods) > 0 && objectKind(pods[0].Owner) == "daemonset" { // a DaemonSet's status does not count lost nodes
 			w.Wanted = max(w.Wanted, len(pods))
 		}
 		for _, p := range d.future.shortages(&w) {
@@ -316,7 +318,7 @@ func (d *diagnosis) checkLeaders() {
 }
 
 func (d *diagnosis) checkLeader(component, consequence string) {
-	leaders := d.At(LeaderChange, component, never).Leaders
+	leaders := d.At(LeaderChange, component, neverHappened).Leaders
 	works := func(machine string) bool {
 		faults := d.currentFaults(machine)
 		return !faults.Has(hardware.FaultPoweredOff, hardware.FaultIsolated) && !faults.Pauses(component)
@@ -326,20 +328,20 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	}
 	// Each instance uses the API server on its own machine, so expired certificates only explain a missing leader if
 	// all API servers have one.
-	readyServers := len(d.Those(APIServerChange, APIServerReady))
-	causes := only(d.faults, func(t *Trouble) bool {
+	readyServers := len(d.NamesInState(APIServerChange, APIServerReady))
+	causes := filter(d.faults, func(t *Problem) bool {
 		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.Hosts) >= readyServers
 	})
 	for _, machine := range leaders {
 		causes = append(causes, d.blame(symptom{machine: machine, program: component}))
 	}
-	d.add(Trouble{
-		Rank:   Cluster,
+	d.add(Problem{
+		Rank:   RankCluster,
 		What:   consequence,
-		Why:    "no " + properName(component) + " is active",
+		Why:    "no " + displayName(component) + " is active",
 		Causes: causes,
 		Object: "lease/kube-system/" + component,
-		Until: d.when(func(at sim.Time) bool {
+		Until: d.firstTimeWhen(func(at sim.Time) bool {
 			next := d.future.At(LeaderChange, component, at).Leaders
 			return len(next) > 0 && !slices.Equal(next, leaders)
 		}),
@@ -349,56 +351,56 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 // checkNodes reports nodes that are NotReady although their machines have no fault, and kubelets that run although
 // their Node was deleted.
 func (d *diagnosis) checkNodes() {
-	if lost := slices.DeleteFunc(d.Those(NodeChange, NodeNotReady, NodeUnknown), d.faulty); len(lost) > 0 {
-		var causes []*Trouble
+	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasFault); len(lost) > 0 {
+		var causes []*Problem
 		for _, node := range lost {
 			causes = append(causes, d.blameNode(node, d.now))
 		}
-		t := Trouble{
-			Rank:   Cluster,
-			What:   Names(lost) + Say(len(lost), " {is|are} NotReady"),
+		t := Problem{
+			Rank:   RankCluster,
+			What:   JoinNames(lost) + Inflect(len(lost), " {is|are} NotReady"),
 			Causes: allOrNone(causes),
 			Object: "node/" + lost[0],
-			Until:  d.when(func(at sim.Time) bool { return d.future.At(NodeChange, lost[0], at).State == NodeReady }),
+			Until:  d.firstTimeWhen(func(at sim.Time) bool { return d.future.At(NodeChange, lost[0], at).State == NodeReady }),
 		}
 		if origin, known := d.origin(d.notReadyEvent(lost[0])); known {
-			t.Trigger = trigger(&origin)
+			t.Trigger = describeTrigger(&origin)
 		}
 		d.add(t)
 	}
 	for _, m := range d.run.Before.Machines {
-		if d.state(NodeChange, m.Name) == NodeDeleted && d.on(m.Name) &&
+		if d.state(NodeChange, m.Name) == NodeDeleted && d.isOn(m.Name) &&
 			slices.Contains(m.Processes, "kubelet") {
-			d.add(Trouble{Rank: Rest, What: m.Name + " runs, but has no Node in the API any more", Object: "node/" + m.Name})
+			d.add(Problem{Rank: RankOther, What: m.Name + " runs, but has no Node in the API any more", Object: "node/" + m.Name})
 		}
 	}
 }
 
 // checkDrains reports the first pod whose PodDisruptionBudget blocks a drain that is still running.
 func (d *diagnosis) checkDrains() {
-	for e := range each(d.run.Trace) {
+	for e := range pointersTo(d.run.Trace) {
 		p := d.pods[e.Object]
 		running := func(s runner.StepResult) bool {
-			return s.T <= d.since(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
+			return s.T <= d.elapsed(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
 		}
-		blocked := e.Reason == "EvictionRefused" && p != nil && p.There() && !p.Left()
+		blocked := e.Reason == "EvictionRefused" && p != nil && p.There() && !p.IsRetired()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
-			d.add(Trouble{Rank: Rest, What: p.Nick() + " stays on " + p.Node, Object: e.Object,
-				Why: fmt.Sprintf("its PodDisruptionBudget wants %d ready, %d are", e.Of, e.Count)})
+			d.add(Problem{Rank: RankOther, What: p.ShortName() + " stays on " + p.Node, Object: e.Object,
+				Why: fmt.Sprintf("its PodDisruptionBudget wants %d ready, %d are", e.Total, e.Count)})
 			return
 		}
 	}
 }
 
 // hasFault reports whether a machine has any fault.
-func (d *diagnosis) faulty(machine string) bool { return len(d.currentFaults(machine)) > 0 }
+func (d *diagnosis) hasFault(machine string) bool { return len(d.currentFaults(machine)) > 0 }
 
 // currentFaults returns the faults of a machine. A power loss hides all other faults.
 func (d *diagnosis) currentFaults(machine string) hardware.Faults {
-	if !d.on(machine) {
+	if !d.isOn(machine) {
 		return hardware.Faults{{Kind: hardware.FaultPoweredOff}}
 	}
-	return d.At(FaultChange, machine, never).Faults
+	return d.At(FaultChange, machine, neverHappened).Faults
 }
 
 // sharedForm returns the form in which a fault is reported. It drops the peers of a partition, so that the machines on
@@ -420,7 +422,7 @@ func (d *diagnosis) checkMachines() {
 			d.addFault(sharedForm(fault), m.Name)
 		}
 	}
-	for m := range each(d.run.After.Etcd.Members) {
+	for m := range pointersTo(d.run.After.Etcd.Members) {
 		if m.Machine != "" && !m.Up && d.blameMember(m) == nil {
 			d.addFault(hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: d.startupError(m.Name)}, m.Machine)
 		}
@@ -429,17 +431,17 @@ func (d *diagnosis) checkMachines() {
 		t.Until = d.faultEndsAt(t)
 		t.What, t.Brief = describeFault(t.Fault, t.Hosts)
 		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.Hosts) == 1 {
-			t.What = t.Hosts[0] + " has been off since " + Clock(d.since(d.At(PowerChange, t.Hosts[0], never).T))
+			t.What = t.Hosts[0] + " has been off since " + FormatClock(d.elapsed(d.At(PowerChange, t.Hosts[0], neverHappened).T))
 		}
 	}
 }
 
 // addFault adds a machine to the Problem for a fault, creating the Problem if necessary.
 func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
-	i := slices.IndexFunc(d.faults, func(t *Trouble) bool { return t.Fault.Equal(fault) })
+	i := slices.IndexFunc(d.faults, func(t *Problem) bool { return t.Fault.Equal(fault) })
 	if i < 0 {
 		i = len(d.faults)
-		d.faults = append(d.faults, &Trouble{Rank: Cluster, Fault: fault, Object: "machine/" + machine})
+		d.faults = append(d.faults, &Problem{Rank: RankCluster, Fault: fault, Object: "machine/" + machine})
 	}
 	if t := d.faults[i]; !slices.Contains(t.Hosts, machine) {
 		t.Hosts = append(t.Hosts, machine)
@@ -447,14 +449,14 @@ func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
 }
 
 // faultEndsAt returns the value of Problem.Until for a fault.
-func (d *diagnosis) faultEndsAt(t *Trouble) time.Duration {
+func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
 	switch t.Fault.Kind {
 	case hardware.FaultEtcdFailing:
 		return Never
 	case hardware.FaultShuttingDown: // A shutdown ends with the machine off, which is not a recovery.
 		return 0
 	}
-	end := d.when(func(at sim.Time) bool {
+	end := d.firstTimeWhen(func(at sim.Time) bool {
 		return !slices.ContainsFunc(t.Hosts, func(machine string) bool { return d.persists(t.Fault, machine, at) })
 	})
 	for _, step := range d.future.run.Steps {
@@ -471,7 +473,7 @@ func (d *diagnosis) persists(fault hardware.Fault, machine string, at sim.Time) 
 	if fault.Kind == hardware.FaultPartitioned && faults.Has(hardware.FaultIsolated) {
 		return true
 	}
-	return !d.future.powered(machine, at) || faults.Includes(fault)
+	return !d.future.isPoweredOn(machine, at) || faults.Includes(fault)
 }
 
 // startupError returns why an etcd member does not start, or "" if it has not logged a reason recently.
@@ -508,43 +510,43 @@ func (d *diagnosis) lastLogged(until sim.Time, fits func(*sim.Event) bool) *sim.
 }
 
 func (s *States) podsOf(w *Workload) []*PodLife {
-	return only(s.run.Pods, func(p *PodLife) bool { return p.of(w) })
+	return filter(s.run.Pods, func(p *PodLife) bool { return p.belongsTo(w) })
 }
 
 // stuckTerminating reports whether a pod is marked for deletion and its kubelet is not expected to confirm it.
-func (m *memory) stuckTerminating(p *PodLife, now sim.Time) bool {
+func (m *runIndex) stuckTerminating(p *PodLife, now sim.Time) bool {
 	// A heuristic: most containers have a shorter grace period.
 	const slowShutdown = time.Minute
-	return p.Marked <= now && (m.nodeLost(p, now) || now.Sub(p.Marked) > slowShutdown)
+	return p.Marked <= now && (m.isOnLostNode(p, now) || now.Sub(p.Marked) > slowShutdown)
 }
 
-// nodeLost reports whether a pod is bound to a node that is not Ready.
-func (m *memory) nodeLost(p *PodLife, now sim.Time) bool {
+// isOnLostNode reports whether a pod is bound to a node that is not Ready.
+func (m *runIndex) isOnLostNode(p *PodLife, now sim.Time) bool {
 	return p.Node != "" && m.At(NodeChange, p.Node, now).State != NodeReady
 }
 
 // podWait returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
-func (m *memory) waits(p *PodLife, now sim.Time) (since sim.Time, what string) {
+func (m *runIndex) podWait(p *PodLife, now sim.Time) (since sim.Time, what string) {
 	node := m.At(NodeChange, p.Node, now)
 	switch {
 	case m.stuckTerminating(p, now):
 		return p.Marked, "stays Terminating: no kubelet confirms the end"
 	case p.Marked <= now:
 		return p.Marked, "is Terminating: its containers have time to end (terminationGracePeriodSeconds)"
-	case p.Scheduled > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
-		return p.Created, "waits: no scheduler is active"
-	case p.Scheduled > now && !slices.ContainsFunc(m.said("FailedScheduling", p.Name), func(e *sim.Event) bool {
+	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():
+		return p.CreatedAt, "waits: no scheduler is active"
+	case p.ScheduledAt > now && !slices.ContainsFunc(m.eventsFor("FailedScheduling", p.Name), func(e *sim.Event) bool {
 		return e.T <= now
 	}):
-		return p.Created, "waits for a node"
-	case p.Scheduled > now:
-		return p.Created, "waits: no node fits"
-	case !m.nodeLost(p, now) || m.alive(p, now): // a kubelet without containerd is NotReady, but its pods keep running
+		return p.CreatedAt, "waits for a node"
+	case p.ScheduledAt > now:
+		return p.CreatedAt, "waits: no node fits"
+	case !m.isOnLostNode(p, now) || m.isServing(p, now): // a kubelet without containerd is NotReady, but its pods keep running
 		return 0, ""
-	case p.Unreachable == forever:
+	case p.UnreachableToleration == tolerateForever:
 		return node.T, "waits for " + p.Node
 	}
-	return node.T, m.held(p, now)
+	return node.T, m.evictionBlocker(p, now)
 }
 
 // Voters returns the number of voting etcd members (all), and how many of them work or would work given a quorum (up).
@@ -555,7 +557,7 @@ func (s *States) Voters(etcd *truth.Etcd) (up, all int) {
 			continue
 		}
 		all++
-		paused := s.At(FaultChange, m.Machine, never).Faults.Pauses("etcd")
+		paused := s.At(FaultChange, m.Machine, neverHappened).Faults.Pauses("etcd")
 		if m.Connected || m.Up && !etcd.Quorum && !paused {
 			up++
 		}

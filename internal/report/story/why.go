@@ -16,7 +16,7 @@ import (
 )
 
 // CauseLink is one event in a causal chain. T is the time since the scenario started.
-type Link struct {
+type CauseLink struct {
 	Event sim.Event
 	T     time.Duration
 	// After is the delay between this event and its effect, the previous link. It is 0 for the first link.
@@ -33,27 +33,27 @@ type Link struct {
 
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
 // Unimportant intermediate events are omitted unless all is set.
-func Why(run *Run, id sim.EventID, all bool) []Link {
-	chain := causes(run, id)
-	var links []Link
+func CausalChain(run *RunRecord, id sim.EventID, all bool) []CauseLink {
+	chain := causesOf(run, id)
+	var links []CauseLink
 	for i, e := range chain {
-		told := e
+		shown := e
 		if !all {
-			told = teller(run.Trace, e)
+			shown = descriptiveEventFor(run.Trace, e)
 		}
 		first, last := i == 0, i == len(chain)-1
-		if all || first || last || told.Level >= sim.Story || isTurn(chain, i) ||
+		if all || first || last || shown.Level >= sim.Story || startsDelay(chain, i) ||
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
-			links = append(links, Link{Event: *told, T: told.T.Sub(run.Start), seq: e.Seq})
+			links = append(links, CauseLink{Event: *shown, T: shown.T.Sub(run.Start), seq: e.Seq})
 		}
-		if !all && isTyped(e) { // The chain ends at the user's command.
+		if !all && isUserCommand(e) { // The chain ends at the user's command.
 			break
 		}
 	}
-	links = slices.CompactFunc(links, func(a, b Link) bool { // a fault emits one event per affected machine
+	links = slices.CompactFunc(links, func(a, b CauseLink) bool { // a fault emits one event per affected machine
 		return a.Event.Seq == b.Event.Seq || !all && isFault(&a.Event) && isFault(&b.Event) && a.T == b.T
 	})
-	if n := len(links); n > 1 && !all && isTyped(&links[n-1].Event) && isFault(&links[n-2].Event) {
+	if n := len(links); n > 1 && !all && isUserCommand(&links[n-1].Event) && isFault(&links[n-2].Event) {
 		links = links[:n-1] // the fault's link already names its command
 	}
 	return withWaits(run, links)
@@ -61,7 +61,7 @@ func Why(run *Run, id sim.EventID, all bool) []Link {
 
 // precedingFailure returns the latest failure event that the recovery event end resolved for the same object. It
 // returns nil if end is not a recovery or there was no failure.
-func trouble(run *Run, end *sim.Event) *sim.Event {
+func precedingFailure(run *RunRecord, end *sim.Event) *sim.Event {
 	lost := map[string]string{"NodeReady": "NodeNotReady", "TaintRemoved": "NodeNotReady", "ServerUp": "ServerDown",
 		"RequestsSucceed": "RequestsFail", "QuorumRegained": "QuorumLost", "WebhookAnswers": "WebhookFails"}[end.Reason]
 	for _, e := range slices.Backward(run.Trace) {
@@ -75,7 +75,7 @@ func trouble(run *Run, end *sim.Event) *sim.Event {
 // descriptiveEventFor returns the timeline event that best describes a low-level write: one about the same object, from
 // the same component at about the same time, that was caused by the write or shares its cause. It falls back to the
 // write itself.
-func teller(trace []sim.Event, write *sim.Event) *sim.Event {
+func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	if write.Level >= sim.Story {
 		return write
 	}
@@ -97,9 +97,9 @@ func teller(trace []sim.Event, write *sim.Event) *sim.Event {
 }
 
 // causesOf returns an event followed by its causes, ending with the root cause.
-func causes(run *Run, id sim.EventID) []*sim.Event {
+func causesOf(run *RunRecord, id sim.EventID) []*sim.Event {
 	var chain []*sim.Event
-	for e := run.event(id); e != nil; e = run.event(e.Cause) {
+	for e := run.eventByID(id); e != nil; e = run.eventByID(e.Cause) {
 		chain = append(chain, e)
 		if e.Cause >= e.Seq {
 			break // A cause must precede its effect; this guards against cycles.
@@ -110,10 +110,10 @@ func causes(run *Run, id sim.EventID) []*sim.Event {
 
 // RootCause returns the fault, or else the user command, that a trace event originates from. ok is false if there is
 // none.
-func Origin(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
+func RootCause(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
 	for id > 0 && !isFault(&act) {
 		e := trace.Event(id)
-		if isFault(&e) || isTyped(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) { // prefer an outer command, such as ssh, that ran the one found so far
+		if isFault(&e) || isUserCommand(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) { // prefer an outer command, such as ssh, that ran the one found so far
 			act, ok = e, true
 		}
 		id = min(e.Cause, id-1) // A cause must precede its effect; this guards against cycles.
@@ -122,34 +122,34 @@ func Origin(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
 }
 
 // isUserCommand reports whether an event is a command, a scenario step, or a request from a real client.
-func isTyped(e *sim.Event) bool {
+func isUserCommand(e *sim.Event) bool {
 	return e.Reason == "Command" || e.Reason == "Step" || e.Reason == "ClientRequest"
 }
 
 // isFault reports whether an event is a fault injected into machines, processes or the network.
-func isFault(e *sim.Event) bool { return e.Level == sim.Fault && !isTyped(e) }
+func isFault(e *sim.Event) bool { return e.Level == sim.Fault && !isUserCommand(e) }
 
 // startsDelay reports whether chain[i] has a message and its effect followed more than 500ms later.
-func isTurn(chain []*sim.Event, i int) bool {
+func startsDelay(chain []*sim.Event, i int) bool {
 	return chain[i-1].T.Sub(chain[i].T) > 500*time.Millisecond && chain[i].Message != ""
 }
 
 // withWaits inserts the events that started timers, and sets each link's delay to its effect.
-func withWaits(run *Run, links []Link) []Link {
-	var out []Link
+func withWaits(run *RunRecord, links []CauseLink) []CauseLink {
+	var out []CauseLink
 	for i, link := range links {
 		if i > 0 {
 			link.After = links[i-1].T - link.T
 		}
 		out = append(out, link)
 		e := link.Event
-		since := run.event(e.Since)
+		since := run.eventByID(e.Since)
 		switch {
-		case since == nil || link.seq == since.Seq || isTyped(&e):
+		case since == nil || link.seq == since.Seq || isUserCommand(&e):
 		case i+1 < len(links) && (links[i+1].seq == e.Since || links[i+1].Event.Seq == e.Since):
 			links[i+1].Waited, links[i+1].Setting = e.Wait, e.Setting
 		default:
-			out = append(out, Link{Event: *since, T: since.T.Sub(run.Start), After: e.T.Sub(since.T), Aside: true,
+			out = append(out, CauseLink{Event: *since, T: since.T.Sub(run.Start), After: e.T.Sub(since.T), Aside: true,
 				Waited: e.Wait, Setting: e.Setting})
 		}
 	}
@@ -157,44 +157,44 @@ func withWaits(run *Run, links []Link) []Link {
 }
 
 // WriteCausalChain writes a causal chain, latest event first.
-func WhyText(w io.Writer, run *Run, links []Link, style Style) {
+func WriteCausalChain(w io.Writer, run *RunRecord, links []CauseLink, style Style) {
 	var rows [][]string
 	for i, l := range links {
 		after := ""
 		if i > 0 && l.After > 0 && !links[i-1].Aside {
 			after = fmt.Sprintf("+ %5.1f s", l.After.Seconds())
 		}
-		rows = append(rows, []string{fmt.Sprintf("%7s", clockTenths(l.T)), after, l.text(run, style)})
+		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.T)), after, l.text(run, style)})
 	}
 	layout.Page{Writer: w, Width: style.Width}.Table(rows)
 }
 
 // text describes the link's event and the command that caused it. The command is never wrapped, so that it can be
 // copied.
-func (l *Link) text(run *Run, style Style) string {
+func (l *CauseLink) text(run *RunRecord, style Style) string {
 	command := CommandOf(run, &l.Event)
 	if command != "" {
-		command = style.paint(Act, layout.Whole("▶ "+command))
+		command = style.colorize(ToneAction, layout.NoBreak("▶ "+command))
 	}
-	if isTyped(&l.Event) {
+	if isUserCommand(&l.Event) {
 		return command
 	}
-	text, tone := explain(&l.Event), toneOf(&l.Event)
+	text, tone := describeCause(&l.Event), toneOf(&l.Event)
 	if l.Setting != "" {
-		text += " (" + setting(l.Setting, Span(l.Waited)) + ")"
+		text += " (" + formatSettingWait(l.Setting, FormatDuration(l.Waited)) + ")"
 	} else if l.Event.Since == 0 {
-		text += waitOf(&l.Event)
+		text += describeWaitSuffix(&l.Event)
 	}
 	if l.Aside {
-		tone = Explain
+		tone = ToneDetail
 	}
-	return strings.TrimSpace(style.paint(tone, text) + " " + layout.Whole("  ") + command)
+	return strings.TrimSpace(style.colorize(tone, text) + " " + layout.NoBreak("  ") + command)
 }
 
 // describeCause describes an event in a causal chain: what happened, in which component and on which machine.
-func explain(e *sim.Event) string {
-	text := sentence(e)
-	if kind(e.Object) == "etcdmember" && !strings.HasPrefix(text, "etcd") {
+func describeCause(e *sim.Event) string {
+	text := eventSentence(e)
+	if objectKind(e.Object) == "etcdmember" && !strings.HasPrefix(text, "etcd") {
 		text = "etcd " + text
 	}
 	if e.Component == "" || e.Level == sim.Fault || strings.Contains(text, e.Component) {
@@ -205,16 +205,16 @@ func explain(e *sim.Event) string {
 
 // CommandOf returns the command that injected a fault event, or "" for other events. For a command run through a
 // wrapper such as ssh or sudo, it returns the whole wrapper command.
-func CommandOf(run *Run, act *sim.Event) string {
+func CommandOf(run *RunRecord, act *sim.Event) string {
 	if act.Level != sim.Fault {
 		return ""
 	}
 	command := ""
-	for _, e := range causes(run, act.Seq) {
+	for _, e := range causesOf(run, act.Seq) {
 		if command != "" && (e.Reason != "Command" || !strings.HasSuffix(e.Name, " "+command)) {
 			break
 		}
-		if isTyped(e) {
+		if isUserCommand(e) {
 			command = e.Name
 		}
 	}
@@ -223,9 +223,9 @@ func CommandOf(run *Run, act *sim.Event) string {
 
 // queryableObjects returns the sorted names of the objects that appear in a run, except internal ones such as steps and
 // commands.
-func subjects(run *Run) []string {
+func queryableObjects(run *RunRecord) []string {
 	names := map[string]bool{}
-	for e := range each(run.Trace) {
+	for e := range pointersTo(run.Trace) {
 		names[e.Object] = true
 	}
 	if run.Before != nil {
@@ -234,14 +234,14 @@ func subjects(run *Run) []string {
 		}
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool { // any order: the keys are sorted
-		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, kind(name))
+		return slices.Contains([]string{"", "event", "step", "command", "client", "scenario"}, objectKind(name))
 	})
 }
 
 // matchObjects returns the objects that match a user-supplied name: pod/default/web-1, pod/web-1 (any namespace),
 // web-1, or a prefix of one of these. Kinds may use kubectl's names, as in po/web-1 or deployments.apps/web. Exact
 // matches take precedence.
-func findSubject(name string, subjects []string) []string {
+func matchObjects(name string, subjects []string) []string {
 	if typed, rest, ok := strings.Cut(name, "/"); ok {
 		if r := api.ResourceFor(typed); r != nil {
 			name = r.Singular + "/" + rest
@@ -249,7 +249,7 @@ func findSubject(name string, subjects []string) []string {
 	}
 	var exact, begins []string
 	for _, object := range subjects {
-		forms := []string{short(object), kind(object) + "/" + short(object), namespace(object) + "/" + short(object), object}
+		forms := []string{baseName(object), objectKind(object) + "/" + baseName(object), objectNamespace(object) + "/" + baseName(object), object}
 		if slices.Contains(forms, name) {
 			exact = append(exact, object)
 		} else if slices.ContainsFunc(forms, func(f string) bool { return strings.HasPrefix(f, name) }) {
@@ -265,8 +265,8 @@ func findSubject(name string, subjects []string) []string {
 // lastEventAbout returns the latest event about any of the objects up to a time, and the object that it is about. It
 // prefers timeline events to routine ones. For example, worker-1 names a machine, a Node and a Lease, and the result is
 // its power loss or its Node becoming NotReady. last is nil if there is no such event.
-func lastAbout(run *Run, objects []string, at time.Duration) (last *sim.Event, object string) {
-	for e := range each(run.Trace) {
+func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
+	for e := range pointersTo(run.Trace) {
 		about := e.Object
 		if e.Reason == "EvictionRefused" && !slices.Contains(objects, about) {
 			about = e.Related // the PodDisruptionBudget
@@ -274,16 +274,16 @@ func lastAbout(run *Run, objects []string, at time.Duration) (last *sim.Event, o
 		if e.Reason == "FailedCreate" && !slices.Contains(objects, about) {
 			about = workloadOf(about)
 		}
-		if slices.Contains(objects, about) && e.T.Sub(run.Start) <= at && (last == nil || weight(e) >= weight(last)) {
+		if slices.Contains(objects, about) && e.T.Sub(run.Start) <= at && (last == nil || eventImportance(e) >= eventImportance(last)) {
 			last, object = e, about
 		}
 	}
 	return last, object
 }
 
-func weight(e *sim.Event) int {
+func eventImportance(e *sim.Event) int {
 	switch {
-	case kind(e.Object) == "server": // a load balancer's health status for a machine
+	case objectKind(e.Object) == "server": // a load balancer's health status for a machine
 		return 0
 	case e.Level >= sim.Story, e.Setting != "",
 		slices.Contains([]string{"Deleted", "MarkedForDeletion", "Rebooted"}, e.Reason):
@@ -296,18 +296,18 @@ func weight(e *sim.Event) int {
 
 // describeObjectWait says what an object is waiting for at a time since the start, or returns "" if nothing is known.
 // Waiting emits no events, so it is derived from the recorded state.
-func waitsFor(run *Run, object string, at time.Duration) string {
-	m, now := remember(run), run.Start.Add(min(at, run.Duration))
+func describeObjectWait(run *RunRecord, object string, at time.Duration) string {
+	m, now := newRunIndex(run), run.Start.Add(min(at, run.Duration))
 	for _, p := range run.Pods {
 		switch {
-		case p.Created > now || p.Gone <= now:
+		case p.CreatedAt > now || p.Gone <= now:
 		case p.Name == object:
-			if since, what := m.waits(p, now); what != "" {
-				return what + ", since " + Clock(m.since(since))
+			if since, what := m.podWait(p, now); what != "" {
+				return what + ", since " + FormatClock(m.elapsed(since))
 			}
-		case p.Owner == object && kind(object) == "statefulset" && p.Marked <= now:
+		case p.Owner == object && objectKind(object) == "statefulset" && p.Marked <= now:
 			return fmt.Sprintf("waits until %s is gone, which has been Terminating since %s: it never has two pods of the "+
-				"same name", short(p.Name), Clock(m.since(p.Marked)))
+				"same name", baseName(p.Name), FormatClock(m.elapsed(p.Marked)))
 		}
 	}
 	return ""
@@ -315,9 +315,9 @@ func waitsFor(run *Run, object string, at time.Duration) string {
 
 // evictionBlocker returns why eviction is suspended for a pod on a lost node, or "" if it is not or the reason is
 // unknown.
-func (m *memory) held(p *PodLife, now sim.Time) string {
+func (m *runIndex) evictionBlocker(p *PodLife, now sim.Time) string {
 	why := ""
-	for e := range each(m.run.Trace) {
+	for e := range pointersTo(m.run.Trace) {
 		if e.T > now {
 			break
 		}
@@ -328,7 +328,7 @@ func (m *memory) held(p *PodLife, now sim.Time) string {
 		case e.Reason == "FullDisruption":
 			why = "is not evicted: all nodes are NotReady, which stops all evictions"
 		case e.Reason == "ZoneStateChanged":
-			why = fmt.Sprintf("is not evicted: %d of %d nodes of %s are NotReady, which stops all evictions (%s)", e.Count, e.Of,
+			why = fmt.Sprintf("is not evicted: %d of %d nodes of %s are NotReady, which stops all evictions (%s)", e.Count, e.Total,
 				e.Name, e.Setting)
 		}
 	}
@@ -337,48 +337,48 @@ func (m *memory) held(p *PodLife, now sim.Time) string {
 
 // Explanation is the result of "ksim why" for one object.
 type Explanation struct {
-	Object string
-	Waits  string // what the object is waiting for, if anything
-	Links  []Link
-	Before []Link // the causes of the earlier failure, if Links explains a recovery
+	Object       string
+	WaitingFor   string // what the object is waiting for, if anything
+	Links        []CauseLink
+	FailureLinks []CauseLink // the causes of the earlier failure, if Links explains a recovery
 }
 
 // Write writes what the object is waiting for, followed by the causal chain.
-func (a *Explanation) Write(w io.Writer, run *Run, style Style) {
-	if a.Waits != "" {
-		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.Prose(a.Object+" "+a.Waits, style.Width), "\n"))
+func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
+	if a.WaitingFor != "" {
+		fmt.Fprintf(w, "%s\n\n", strings.Join(layout.Prose(a.Object+" "+a.WaitingFor, style.Width), "\n"))
 	}
-	WhyText(w, run, a.Links, style)
-	if a.Before != nil {
+	WriteCausalChain(w, run, a.Links, style)
+	if a.FailureLinks != nil {
 		fmt.Fprintln(w, "\nbefore that")
-		WhyText(w, run, a.Before, style)
+		WriteCausalChain(w, run, a.FailureLinks, style)
 	}
 }
 
 // Explain resolves an object name and returns the causal chain of the last event about that object up to the given
 // time.
-func (r *Run) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
-	all := subjects(r)
-	found := findSubject(name, all)
+func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
+	all := queryableObjects(r)
+	found := matchObjects(name, all)
 	if len(found) == 0 {
-		known := only(all, func(object string) bool {
-			return slices.Contains([]string{"machine", "node", "pod"}, kind(object))
+		known := filter(all, func(object string) bool {
+			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))
 		})
-		examples := slices.CompactFunc(known, func(a, b string) bool { return kind(a) == kind(b) })
+		examples := slices.CompactFunc(known, func(a, b string) bool { return objectKind(a) == objectKind(b) })
 		return nil, fmt.Errorf("no object %q in this run%s; there are, among others: %s", name, source.Suggest(name, all),
-			layout.Some(examples, 3))
+			layout.JoinLimited(examples, 3))
 	}
-	if slices.ContainsFunc(found, func(object string) bool { return short(object) != short(found[0]) }) {
-		return nil, fmt.Errorf("%q may be any of %s", name, layout.Some(found, 12))
+	if slices.ContainsFunc(found, func(object string) bool { return baseName(object) != baseName(found[0]) }) {
+		return nil, fmt.Errorf("%q may be any of %s", name, layout.JoinLimited(found, 12))
 	}
-	event, object := lastAbout(r, found, at)
+	event, object := lastEventAbout(r, found, at)
 	if event == nil {
 		return nil, fmt.Errorf("nothing had happened to %s by %s", name,
-			scenario.Clock(min(at, r.Duration).Truncate(time.Second)))
+			scenario.FormatClock(min(at, r.Duration).Truncate(time.Second)))
 	}
-	a := &Explanation{Object: object, Waits: waitsFor(r, object, at), Links: Why(r, event.Seq, verbose)}
-	if lost := trouble(r, event); lost != nil {
-		a.Before = Why(r, lost.Seq, verbose)
+	a := &Explanation{Object: object, WaitingFor: describeObjectWait(r, object, at), Links: CausalChain(r, event.Seq, verbose)}
+	if lost := precedingFailure(r, event); lost != nil {
+		a.FailureLinks = CausalChain(r, lost.Seq, verbose)
 	}
 	return a, nil
 }

@@ -20,16 +20,16 @@ import (
 	"ksim/sim"
 )
 
-var choice = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
+var pluralChoicePattern = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
 
 // Inflect adapts a text to the count n: {it is|they are} becomes the first form if n is 1 and the second otherwise, and
 // {n} becomes the count. It then formats the arguments like fmt.Sprintf.
-func Say(n int, format string, args ...any) string {
+func Inflect(n int, format string, args ...any) string {
 	which := "$2"
 	if n == 1 {
 		which = "$1"
 	}
-	text := choice.ReplaceAllString(strings.ReplaceAll(format, "{n}", strconv.Itoa(n)), which)
+	text := pluralChoicePattern.ReplaceAllString(strings.ReplaceAll(format, "{n}", strconv.Itoa(n)), which)
 	if len(args) == 0 {
 		return text
 	}
@@ -37,35 +37,35 @@ func Say(n int, format string, args ...any) string {
 }
 
 // conjugate is like Inflect for a predicate that starts with a singular verb, which it also pluralizes if necessary.
-func agree(n int, predicate string) string {
-	text := Say(n, predicate)
+func conjugate(n int, predicate string) string {
+	text := Inflect(n, predicate)
 	if n != 1 && !strings.HasPrefix(predicate, "{") {
-		text = plural(text)
+		text = pluralizeVerb(text)
 	}
 	return text
 }
 
 // pluralizeVerb converts a singular predicate to plural: "loses power" becomes "lose power", and "is switched on"
 // becomes "are switched on".
-func plural(predicate string) string {
+func pluralizeVerb(predicate string) string {
 	verb := predicate[:strings.IndexAny(predicate+" ", " :")] // the verb may end at a colon, as in "waits: no node fits"
 	irregular := map[string]string{"is": "are", "has": "have", "does": "do"}
 	return cmp.Or(irregular[verb], strings.TrimSuffix(verb, "s")) + predicate[len(verb):]
 }
 
 // joinLimited is shorthand for layout.JoinLimited, which formats lists such as "a, b and 3 more".
-var list = layout.Some
+var joinLimited = layout.JoinLimited
 
 // CountNoun formats a count with its noun, as in "1 pod" or "3 pods".
-func Count(n int, noun string) string { return Say(n, "{n} "+noun+"{|s}") }
+func CountNoun(n int, noun string) string { return Inflect(n, "{n} "+noun+"{|s}") }
 
 // formatThousands formats a number with thousands separators, as in 8,000.
-func thousands(n int) string { return humanize.Comma(int64(n)) }
+func formatThousands(n int) string { return humanize.Comma(int64(n)) }
 
 // compareNumbered compares names by their trailing numbers, so that worker-2 sorts before worker-10.
-func byNumber(a, b string) int {
-	stemA, nA, okA := numbered(a)
-	stemB, nB, okB := numbered(b)
+func compareNumbered(a, b string) int {
+	stemA, nA, okA := splitNumber(a)
+	stemB, nB, okB := splitNumber(b)
 	if okA && okB && stemA == stemB {
 		return cmp.Compare(nA, nB)
 	}
@@ -73,20 +73,20 @@ func byNumber(a, b string) int {
 }
 
 // splitNumber splits a name such as "worker-3" into "worker-" and 3.
-func numbered(name string) (stem string, n int, ok bool) {
+func splitNumber(name string) (stem string, n int, ok bool) {
 	stem = strings.TrimRight(name, "0123456789")
 	n, err := strconv.Atoi(name[len(stem):])
 	return stem, n, err == nil
 }
 
 // JoinNames sorts and joins names, abbreviating consecutive ones, as in "worker-1..4 and worker-6".
-func Names(names []string) string {
-	names = slices.SortedFunc(slices.Values(names), byNumber)
+func JoinNames(names []string) string {
+	names = slices.SortedFunc(slices.Values(names), compareNumbered)
 	var parts []string
 	for n := 0; len(names) > 0; names = names[n:] {
-		stem, first, ok := numbered(names[0])
+		stem, first, ok := splitNumber(names[0])
 		for n = 1; n < len(names); n++ {
-			if s, next, more := numbered(names[n]); !ok || !more || s != stem || next != first+n {
+			if s, next, more := splitNumber(names[n]); !ok || !more || s != stem || next != first+n {
 				break
 			}
 		}
@@ -96,26 +96,26 @@ func Names(names []string) string {
 			parts = append(parts, names[:n]...)
 		}
 	}
-	return list(parts, 8)
+	return joinLimited(parts, 8)
 }
 
 // nameGroups groups names by a key, usually their description. Groups are kept in insertion order.
-type groups[K comparable] []*group[K]
+type nameGroups[K comparable] []*nameGroup[K]
 
-type group[K comparable] struct {
+type nameGroup[K comparable] struct {
 	key   K
 	names []string
-	times int        // how many times the key was added
+	count int        // how many times the key was added
 	first *sim.Event // the first event added to the group; nil if there was none
 	last  *sim.Event
 }
 
 // add adds a name to the group for key. An empty name only increments the count.
-func (g *groups[K]) add(key K, name string) *group[K] { return g.say(key, name, nil) }
+func (g *nameGroups[K]) add(key K, name string) *nameGroup[K] { return g.addEvent(key, name, nil) }
 
 // addEvent adds a name to the group, together with its event, which may be nil.
-func (g *group[K]) say(name string, e *sim.Event) *group[K] {
-	if g.times++; name != "" && !slices.Contains(g.names, name) {
+func (g *nameGroup[K]) addEvent(name string, e *sim.Event) *nameGroup[K] {
+	if g.count++; name != "" && !slices.Contains(g.names, name) {
 		g.names = append(g.names, name)
 	}
 	g.first, g.last = cmp.Or(g.first, e), cmp.Or(e, g.last)
@@ -123,17 +123,17 @@ func (g *group[K]) say(name string, e *sim.Event) *group[K] {
 }
 
 // addEvent is like add, but also records the event.
-func (g *groups[K]) say(key K, name string, e *sim.Event) *group[K] {
-	i := slices.IndexFunc(*g, func(o *group[K]) bool { return o.key == key })
+func (g *nameGroups[K]) addEvent(key K, name string, e *sim.Event) *nameGroup[K] {
+	i := slices.IndexFunc(*g, func(o *nameGroup[K]) bool { return o.key == key })
 	if i < 0 {
 		i = len(*g)
-		*g = append(*g, &group[K]{key: key})
+		*g = append(*g, &nameGroup[K]{key: key})
 	}
-	return (*g)[i].say(name, e)
+	return (*g)[i].addEvent(name, e)
 }
 
 // pointersTo yields pointers to the elements of a slice.
-func each[T any](all []T) iter.Seq[*T] {
+func pointersTo[T any](all []T) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
 		for i := range all {
 			if !yield(&all[i]) {
@@ -144,7 +144,7 @@ func each[T any](all []T) iter.Seq[*T] {
 }
 
 // filter returns the elements for which fits returns true.
-func only[T any](all []T, fits func(T) bool) (some []T) {
+func filter[T any](all []T, fits func(T) bool) (some []T) {
 	for _, e := range all {
 		if fits(e) {
 			some = append(some, e)
@@ -154,8 +154,8 @@ func only[T any](all []T, fits func(T) bool) (some []T) {
 }
 
 // findFirst returns a pointer to the first element for which fits returns true, or nil.
-func first[T any](all []T, fits func(*T) bool) *T {
-	for e := range each(all) {
+func findFirst[T any](all []T, fits func(*T) bool) *T {
+	for e := range pointersTo(all) {
 		if fits(e) {
 			return e
 		}
@@ -164,9 +164,9 @@ func first[T any](all []T, fits func(*T) bool) *T {
 }
 
 // FormatClock formats a time since the start as 6:50, or as 1:06:50 from one hour on.
-func Clock(t time.Duration) string {
+func FormatClock(t time.Duration) string {
 	if t < 0 {
-		return "-" + Clock(-t)
+		return "-" + FormatClock(-t)
 	}
 	s := int64(t / time.Second)
 	if s >= 3600 {
@@ -176,21 +176,21 @@ func Clock(t time.Duration) string {
 }
 
 // formatClockTenths is like FormatClock with tenths of a second, as in 6:50.1.
-func clockTenths(t time.Duration) string {
-	long := Milliseconds(t)
+func formatClockTenths(t time.Duration) string {
+	long := FormatClockMillis(t)
 	return long[:len(long)-2]
 }
 
 // FormatClockMillis is like FormatClock with milliseconds, as in 6:50.104.
-func Milliseconds(t time.Duration) string {
-	return fmt.Sprintf("%s.%03d", Clock(t), t.Abs()/time.Millisecond%1000)
+func FormatClockMillis(t time.Duration) string {
+	return fmt.Sprintf("%s.%03d", FormatClock(t), t.Abs()/time.Millisecond%1000)
 }
 
 // unitReplacer rewrites a Go duration such as 5m50s as "5 min 50 s", dropping trailing units that are zero.
-var units = strings.NewReplacer("h0m0s", " h", "h", " h ", "m0s", " min", "m", " min ", "s", " s")
+var unitReplacer = strings.NewReplacer("h0m0s", " h", "h", " h ", "m0s", " min", "m", " min ", "s", " s")
 
 // FormatDuration formats a duration as 3 ms, 0.3 s, 50 s, 5 min 50 s or 2 h 5 min, using non-breaking spaces.
-func Span(d time.Duration) string {
+func FormatDuration(d time.Duration) string {
 	text, tenths := "", d.Round(100*time.Millisecond)
 	switch {
 	case d < 10*time.Millisecond:
@@ -198,31 +198,31 @@ func Span(d time.Duration) string {
 	case tenths < 2*time.Minute || tenths == 300*time.Second: // five minutes is shown as "300 s", the familiar form of that setting
 		text = fmt.Sprintf("%g s", tenths.Seconds())
 	case d < time.Hour:
-		text = units.Replace(d.Round(time.Second).String())
+		text = unitReplacer.Replace(d.Round(time.Second).String())
 	default:
-		text = units.Replace(d.Truncate(time.Minute).String())
+		text = unitReplacer.Replace(d.Truncate(time.Minute).String())
 	}
-	return layout.Whole(text)
+	return layout.NoBreak(text)
 }
 
 // formatDurationRange formats the range of some durations, as in "50.8 s to 52.6 s".
-func spans(all []time.Duration) string {
+func formatDurationRange(all []time.Duration) string {
 	least, most := slices.Min(all), slices.Max(all)
 	if most-least < time.Second {
-		return Span(least)
+		return FormatDuration(least)
 	}
-	return Span(least) + " to " + Span(most)
+	return FormatDuration(least) + " to " + FormatDuration(most)
 }
 
 //go:embed phrases.yaml
-var phrases []byte
+var phrasesYAML []byte
 
 // phrase holds the wording for events with one reason. phrases.yaml documents the fields.
 type phrase struct{ Tone, Rank, Said, Past, Next string }
 
 var phrasebook = sync.OnceValue(func() map[string]phrase {
 	book := map[string]phrase{}
-	if err := yaml.UnmarshalWithOptions(phrases, &book, yaml.Strict()); err != nil {
+	if err := yaml.UnmarshalWithOptions(phrasesYAML, &book, yaml.Strict()); err != nil {
 		panic("phrases.yaml: " + err.Error())
 	}
 	return book
@@ -232,72 +232,72 @@ var phrasebook = sync.OnceValue(func() map[string]phrase {
 // false if phrases.yaml does not list the reason.
 func phraseOf(e *sim.Event) (p phrase, known bool) {
 	p, known = phrasebook()[e.Reason]
-	if v, special := phrasebook()[e.Reason+"/"+variant(e)]; special {
+	if v, special := phrasebook()[e.Reason+"/"+phraseVariant(e)]; special {
 		p.Said, p.Past, p.Next = cmp.Or(v.Said, p.Said), cmp.Or(v.Past, p.Past), cmp.Or(v.Next, p.Next)
 	}
 	return p, known
 }
 
-func variant(e *sim.Event) string {
+func phraseVariant(e *sim.Event) string {
 	switch {
-	case e.Reason == "NodeNotReady" && kind(e.Object) == "pod":
+	case e.Reason == "NodeNotReady" && objectKind(e.Object) == "pod":
 		return "OfPod"
-	case e.How == "Expired" && e.Name == short(e.Related):
+	case e.How == "Expired" && e.Name == baseName(e.Related):
 		return "Own"
-	case e.Reason == "EvictionRefused" && e.Count > e.Of: // the PodDisruptionBudget's status has not been recomputed yet
+	case e.Reason == "EvictionRefused" && e.Count > e.Total: // the PodDisruptionBudget's status has not been recomputed yet
 		return "NotCounted"
 	case e.How == "" && e.Setting != "":
 		return "Waited"
-	case e.How == "" && kind(e.Object) == "lease":
-		return map[bool]string{true: "Heartbeat", false: "Lock"}[namespace(e.Object) == "kube-node-lease"]
+	case e.How == "" && objectKind(e.Object) == "lease":
+		return map[bool]string{true: "Heartbeat", false: "Lock"}[objectNamespace(e.Object) == "kube-node-lease"]
 	}
 	return cmp.Or(e.How, e.Name)
 }
 
 // phraseVariables defines the placeholders that phrases may use, in addition to $past.
-var details = map[string]func(*sim.Event) string{
-	"object":    func(e *sim.Event) string { return short(e.Object) },
-	"related":   func(e *sim.Event) string { return short(e.Related) },
+var phraseVariables = map[string]func(*sim.Event) string{
+	"object":    func(e *sim.Event) string { return baseName(e.Object) },
+	"related":   func(e *sim.Event) string { return baseName(e.Related) },
 	"name":      func(e *sim.Event) string { return e.Name },
 	"written":   func(e *sim.Event) string { return strings.TrimPrefix(e.Name+" of "+e.Object, " of ") },
 	"message":   func(e *sim.Event) string { return e.Message },
 	"taint":     func(e *sim.Event) string { return taintKey(e.Name) },
 	"how":       func(e *sim.Event) string { return strings.TrimSuffix(" ("+e.How+")", " ()") },
-	"wait":      func(e *sim.Event) string { return strings.TrimSuffix(Span(e.Wait), Span(0)) },
+	"wait":      func(e *sim.Event) string { return strings.TrimSuffix(FormatDuration(e.Wait), FormatDuration(0)) },
 	"count":     func(e *sim.Event) string { return fmt.Sprint(e.Count) },
-	"healthy":   func(e *sim.Event) string { return Count(int(e.Of), "healthy pod") },
-	"lock":      func(e *sim.Event) string { return properName(short(e.Object)) },
+	"healthy":   func(e *sim.Event) string { return CountNoun(int(e.Total), "healthy pod") },
+	"lock":      func(e *sim.Event) string { return displayName(baseName(e.Object)) },
 	"value":     settingValue,
-	"reported":  reported,
-	"component": component,
+	"reported":  kubeletReason,
+	"component": electionComponent,
 }
 
 // expandPhrase replaces the placeholders in a phrase with the details of an event.
-func fill(words string, e *sim.Event) string {
+func expandPhrase(words string, e *sim.Event) string {
 	if strings.Contains(words, "$past") {
 		p, _ := phraseOf(e)
-		words = strings.ReplaceAll(words, "$past", Say(1, p.Past))
+		words = strings.ReplaceAll(words, "$past", Inflect(1, p.Past))
 	}
-	return strings.ReplaceAll(os.Expand(words, func(name string) string { return details[name](e) }), "  ", " ")
+	return strings.ReplaceAll(os.Expand(words, func(name string) string { return phraseVariables[name](e) }), "  ", " ")
 }
 
 // eventSentence describes an event in one sentence. describeWaitSuffix describes the wait that preceded it.
-func sentence(e *sim.Event) string {
+func eventSentence(e *sim.Event) string {
 	p, _ := phraseOf(e)
-	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(fill(p.Said, e), e.Message)), "."),
-		strings.TrimSpace(e.Reason+" "+short(e.Object)))
+	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(expandPhrase(p.Said, e), e.Message)), "."),
+		strings.TrimSpace(e.Reason+" "+baseName(e.Object)))
 }
 
 // toneOf returns the tone in which an event is displayed.
 func toneOf(e *sim.Event) Tone {
 	if e.Level == sim.Fault {
-		return Act
+		return ToneAction
 	}
-	return map[string]Tone{"loss": Loss, "repair": Repair}[phrasebook()[e.Reason].Tone]
+	return map[string]Tone{"loss": ToneFailure, "repair": ToneRecovery}[phrasebook()[e.Reason].Tone]
 }
 
 // kubeletReason returns the kubelet's own reason for its node's Ready status.
-func reported(e *sim.Event) string {
+func kubeletReason(e *sim.Event) string {
 	if e.Component != "kubelet" || e.Message == "" {
 		return "its kubelet reports it"
 	}
@@ -308,7 +308,7 @@ func reported(e *sim.Event) string {
 func settingValue(e *sim.Event) string {
 	_, value, _ := strings.Cut(e.Setting, " ")
 	if d, err := time.ParseDuration(value); err == nil {
-		return Span(d)
+		return FormatDuration(d)
 	}
 	return value
 }
@@ -317,17 +317,19 @@ func settingValue(e *sim.Event) string {
 func taintKey(name string) string { return strings.TrimPrefix(name, "node.kubernetes.io/") }
 
 // electionComponent returns the display name of the component that a leader election event is about.
-func component(e *sim.Event) string { return properName(cmp.Or(e.Component, short(e.Object))) }
+func electionComponent(e *sim.Event) string {
+	return displayName(cmp.Or(e.Component, baseName(e.Object)))
+}
 
-var properNames = map[string]string{"kube-controller-manager": "controller manager", "kube-scheduler": "scheduler",
+var displayNames = map[string]string{"kube-controller-manager": "controller manager", "kube-scheduler": "scheduler",
 	"kube-apiserver": "API server", "plndr-cp-lock": "kube-vip"}
 
 // displayName returns a component's name as used in prose, such as "controller manager".
-func properName(component string) string { return cmp.Or(properNames[component], component) }
+func displayName(component string) string { return cmp.Or(displayNames[component], component) }
 
 // describeWaitSuffix names the setting and wait that preceded an event, as in " (fall 3)" or " (renewDeadline: 10 s)".
 // Event messages include neither.
-func waitOf(e *sim.Event) string {
+func describeWaitSuffix(e *sim.Event) string {
 	p, _ := phraseOf(e)
 	switch {
 	case e.Setting == "":
@@ -335,7 +337,7 @@ func waitOf(e *sim.Event) string {
 	case e.Wait == 0 || strings.Contains(p.Past, "$wait"):
 		return " (" + e.Setting + ")"
 	}
-	return " (" + setting(e.Setting, Span(e.Wait)) + ")"
+	return " (" + formatSettingWait(e.Setting, FormatDuration(e.Wait)) + ")"
 }
 
 // isRate reports whether a setting is a rate or a backoff, so that the resulting wait differs from the setting's value.
@@ -344,7 +346,7 @@ func isRate(setting string) bool {
 }
 
 // formatSettingWait formats a wait together with the setting that determined it.
-func setting(name, wait string) string {
+func formatSettingWait(name, wait string) string {
 	if isRate(name) {
 		return "after " + wait + ", by " + name
 	}
@@ -352,7 +354,7 @@ func setting(name, wait string) string {
 }
 
 // glossary defines terms that a Kubernetes beginner may not know.
-var terms = [][2]string{
+var glossary = [][2]string{
 	{"taint", "a mark on a node that drives pods away"},
 	{"lock", "only the instance that holds it is active, and has to keep renewing it"},
 	{"quorum", "more than half of etcd's members, without which nothing can be written"},
@@ -361,15 +363,15 @@ var terms = [][2]string{
 }
 
 // addGlossaryNotes adds a definition after the first use of each glossary term, if the scenario is for beginners.
-func explained(run *Run, scenes []Scene) []Scene {
+func addGlossaryNotes(run *RunRecord, scenes []Scene) []Scene {
 	if run.Level != "beginner" {
 		return scenes
 	}
-	for _, term := range terms {
+	for _, term := range glossary {
 		says := func(l Line) bool { return strings.Contains(l.Text, term[0]) }
-		if s := first(scenes, func(s *Scene) bool { return slices.ContainsFunc(s.Lines, says) }); s != nil {
+		if s := findFirst(scenes, func(s *Scene) bool { return slices.ContainsFunc(s.Lines, says) }); s != nil {
 			text := "(" + term[0] + ": " + term[1] + ")"
-			s.Lines = slices.Insert(s.Lines, slices.IndexFunc(s.Lines, says)+1, Line{Explain, text})
+			s.Lines = slices.Insert(s.Lines, slices.IndexFunc(s.Lines, says)+1, Line{ToneDetail, text})
 		}
 	}
 	return scenes

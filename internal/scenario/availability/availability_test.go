@@ -13,19 +13,19 @@ import (
 
 // quorumLosses fails all requests while fewer than a majority of n members are up, and adds a fixed transient downtime
 // per failure.
-type quorum struct {
+type quorumLosses struct {
 	n              int
 	failover, back float64
 }
 
-func (q quorum) Settled(down Set) float64 {
+func (q quorumLosses) Settled(down ComponentSet) float64 {
 	if q.n-len(down) < q.n/2+1 {
 		return 1
 	}
 	return 0
 }
 
-func (q quorum) Change(down Set, part int) (failover, back float64) {
+func (q quorumLosses) Transient(down ComponentSet, part int) (failover, back float64) {
 	if q.Settled(down.With(part)) > 0 {
 		return 0, 0
 	}
@@ -34,10 +34,10 @@ func (q quorum) Change(down Set, part int) (failover, back float64) {
 
 // identicalComponents returns n components that are each down for the given fraction of time, with a repair time of one
 // hour.
-func alike(n int, share float64) []Part {
-	var all []Part
+func identicalComponents(n int, share float64) []Component {
+	var all []Component
 	for i := range n {
-		all = append(all, Part{fmt.Sprint("m", i+1), share / (1 - share) * float64(year/time.Hour), time.Hour})
+		all = append(all, Component{fmt.Sprint("m", i+1), share / (1 - share) * float64(year/time.Hour), time.Hour})
 	}
 	return all
 }
@@ -45,20 +45,20 @@ func alike(n int, share float64) []Part {
 // With machines that are down 1% of the time, the probability of quorum loss must follow the binomial distribution.
 // Outage frequency and length must match the formulas for independent repairs: C(n,q) A^q p^(n-q) q λ, and 1/((n-q+1)
 // μ).
-func TestQuorumAgreesWithTheClosedForms(t *testing.T) {
+func TestQuorumMatchesClosedForms(t *testing.T) {
 	missing := map[int]float64{1: 1.00e-2, 2: 1.99e-2, 3: 2.98e-4, 4: 5.92e-4, 5: 9.85e-6, 7: 3.42e-7}
 	for n, want := range missing { // any order: each test case is independent
-		parts := alike(n, 0.01)
-		y := Of(parts, n, quorum{n: n})
-		assert.InEpsilon(t, want, y.Settled/minutesInAYear, 0.005, "%d members", n)
+		parts := identicalComponents(n, 0.01)
+		y := ComputeYear(parts, n, quorumLosses{n: n})
+		assert.InEpsilon(t, want, y.Settled/minutesPerYear, 0.005, "%d members", n)
 		q := n/2 + 1
-		frequency := choose(n, q) * math.Pow(0.99, float64(q)) * math.Pow(0.01, float64(n-q)) * float64(q) * parts[0].PerYear
+		frequency := binomial(n, q) * math.Pow(0.99, float64(q)) * math.Pow(0.01, float64(n-q)) * float64(q) * parts[0].PerYear
 		assert.InEpsilon(t, frequency, y.Outages, 1e-9, "%d members", n)
 		assert.InEpsilon(t, 60/float64(n-q+1), y.Length.Minutes(), 0.02, "%d members", n)
 	}
 }
 
-func choose(n, k int) float64 {
+func binomial(n, k int) float64 {
 	c := 1.0
 	for i := range k {
 		c *= float64(n-i) / float64(i+1)
@@ -67,43 +67,45 @@ func choose(n, k int) float64 {
 }
 
 // commonCauseLosses extends quorumLosses with one more component, a common cause whose failure fails all requests.
-type withCause struct{ quorum }
+type commonCauseLosses struct{ quorumLosses }
 
-func (w withCause) Settled(down Set) float64 {
+func (w commonCauseLosses) Settled(down ComponentSet) float64 {
 	if down.Has(w.n) {
 		return 1
 	}
-	return w.quorum.Settled(down)
+	return w.quorumLosses.Settled(down)
 }
 
 // Adding one member makes an odd-sized cluster less available, because the quorum grows, and an even-sized one more
 // available. Adding two always helps. A common cause adds the same downtime to every size.
-func TestMoreMembersLoseTheMajorityLessOften(t *testing.T) {
-	settled := func(n int) float64 { return Of(alike(n, 0.01), n, quorum{n: n}).Settled }
-	common := Part{"all", 1, time.Hour}
+func TestMoreMembersLoseQuorumLessOften(t *testing.T) {
+	settled := func(n int) float64 { return ComputeYear(identicalComponents(n, 0.01), n, quorumLosses{n: n}).Settled }
+	common := Component{"all", 1, time.Hour}
 	for n := 1; n <= 5; n++ {
 		assert.Equal(t, n%2 == 1, settled(n+1) > settled(n), "%d members", n)
 		assert.Less(t, settled(n+2), settled(n), "%d members", n)
-		with := Of(append(alike(n, 0.01), common), n+1, withCause{quorum{n: n}}).Settled
-		assert.InEpsilon(t, minutesInAYear*common.Down()+settled(n)*(1-common.Down()), with, 1e-9, "%d members", n)
+		with := ComputeYear(append(identicalComponents(n, 0.01), common), n+1, commonCauseLosses{quorumLosses{n: n}}).Settled
+		assert.InEpsilon(t, minutesPerYear*common.Unavailability()+settled(n)*(1-common.Unavailability()), with, 1e-9, "%d members", n)
 	}
 }
 
 // With ten times the failure rate, single failures cause ten times the downtime and double failures a hundred times.
 // With instant repairs, only the transient downtime remains.
-func TestMinutesFollowTheRates(t *testing.T) {
-	often := func(n int, share float64, q quorum) Year { return Of(alike(n, share), n, q) }
-	assert.InEpsilon(t, 10*often(1, 1e-6, quorum{n: 1}).Settled, often(1, 1e-5, quorum{n: 1}).Settled, 1e-3)
-	assert.InEpsilon(t, 100*often(3, 1e-6, quorum{n: 3}).Settled, often(3, 1e-5, quorum{n: 3}).Settled, 1e-3)
-	at := Of([]Part{{"a", 2, 0}, {"b", 2, 0}, {"c", 2, 0}}, 3, quorum{3, 20, 10})
+func TestDowntimeScalesWithFailureRates(t *testing.T) {
+	often := func(n int, share float64, q quorumLosses) Year {
+		return ComputeYear(identicalComponents(n, share), n, q)
+	}
+	assert.InEpsilon(t, 10*often(1, 1e-6, quorumLosses{n: 1}).Settled, often(1, 1e-5, quorumLosses{n: 1}).Settled, 1e-3)
+	assert.InEpsilon(t, 100*often(3, 1e-6, quorumLosses{n: 3}).Settled, often(3, 1e-5, quorumLosses{n: 3}).Settled, 1e-3)
+	at := ComputeYear([]Component{{"a", 2, 0}, {"b", 2, 0}, {"c", 2, 0}}, 3, quorumLosses{3, 20, 10})
 	assert.Zero(t, at.Settled)
 	assert.InDelta(t, 3*2*30.0/60, at.Failover, 1e-9)
 }
 
 // The downtime omitted by considering at most two simultaneous failures must be within the reported upper bound.
-func TestTheBoundHoldsWhatIsLeftOut(t *testing.T) {
-	parts, q := alike(5, 0.01), quorum{n: 5, failover: 30}
-	whole, two := Of(parts, 5, q), Of(parts, 2, q)
+func TestNotCoveredBoundsOmittedStates(t *testing.T) {
+	parts, q := identicalComponents(5, 0.01), quorumLosses{n: 5, failover: 30}
+	whole, two := ComputeYear(parts, 5, q), ComputeYear(parts, 2, q)
 	left := whole.Minutes() - two.Minutes()
 	assert.Positive(t, left)
 	assert.LessOrEqual(t, left, two.NotCovered*(1+1e-9))
@@ -111,25 +113,25 @@ func TestTheBoundHoldsWhatIsLeftOut(t *testing.T) {
 }
 
 // A Monte Carlo simulation of many years must give the same mean downtime as the exact sum over all states.
-func TestAMonteCarloAgrees(t *testing.T) {
+func TestMonteCarloMatchesExactSum(t *testing.T) {
 	for _, n := range []int{3, 5} {
-		parts, q := alike(n, 0.01), quorum{n: n, failover: 15, back: 10}
+		parts, q := identicalComponents(n, 0.01), quorumLosses{n: n, failover: 15, back: 10}
 		dice := rand.New(rand.NewPCG(1, uint64(n)))
 		const years = 2000
 		lost := 0.0
 		for range years {
-			lost += play(parts, q, dice)
+			lost += simulateYear(parts, q, dice)
 		}
-		y := Of(parts, n, q)
+		y := ComputeYear(parts, n, q)
 		assert.InEpsilon(t, y.Minutes(), lost/years, 0.05, "%d members", n)
 	}
 }
 
 // simulateYear lets components fail and recover at random for one year, and returns the minutes of downtime.
-func play(parts []Part, losses Losses, dice *rand.Rand) float64 {
-	var down Set
+func simulateYear(parts []Component, losses Losses, rng *rand.Rand) float64 {
+	var down ComponentSet
 	next := make([]float64, len(parts)) // time of each component's next state change, in hours
-	works := func(t Part) float64 { return dice.ExpFloat64() * 8760 / t.PerYear }
+	works := func(t Component) float64 { return rng.ExpFloat64() * 8760 / t.PerYear }
 	for i, t := range parts {
 		next[i] = works(t)
 	}
@@ -147,23 +149,23 @@ func play(parts []Part, losses Losses, dice *rand.Rand) float64 {
 			return lost
 		}
 		if down.Has(first) {
-			down = Set(strings.ReplaceAll(string(down), string(rune(first)), ""))
-			_, back := losses.Change(down, first)
+			down = ComponentSet(strings.ReplaceAll(string(down), string(rune(first)), ""))
+			_, back := losses.Transient(down, first)
 			lost += back / 60
 			next[first] = now + works(parts[first])
 		} else {
-			failover, _ := losses.Change(down, first)
+			failover, _ := losses.Transient(down, first)
 			lost += failover / 60
 			down = down.With(first)
-			next[first] = now + dice.ExpFloat64()*parts[first].Repair.Hours()
+			next[first] = now + rng.ExpFloat64()*parts[first].Repair.Hours()
 		}
 	}
 }
 
 // The computed quantiles of Student's t distribution must match the published tables.
-func TestStudentAgreesWithTheTables(t *testing.T) {
+func TestStudentTQuantileMatchesTables(t *testing.T) {
 	for _, known := range []struct{ exceeds, freedom, want float64 }{{0.05, 1, 12.706}, {0.05, 2, 4.303},
 		{0.05, 5, 2.571}, {0.001, 3, 12.924}, {0.01, 30, 2.750}, {0.05, 1000, 1.962}, {0.0001, 20, 4.837}} {
-		assert.InEpsilon(t, known.want, Student(known.exceeds, known.freedom), 0.001, "%v", known)
+		assert.InEpsilon(t, known.want, StudentTQuantile(known.exceeds, known.freedom), 0.001, "%v", known)
 	}
 }

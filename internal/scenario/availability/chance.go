@@ -4,9 +4,9 @@ import "math"
 
 // Estimate is a sample mean together with its statistical uncertainty.
 type Estimate struct {
-	Mean     float64
-	Variance float64 // variance of the mean (the squared standard error)
-	Freedom  float64 // degrees of freedom of Variance; 0 means that the variance is exactly zero
+	Mean             float64
+	Variance         float64 // variance of the mean (the squared standard error)
+	DegreesOfFreedom float64 // degrees of freedom of Variance; 0 means that the variance is exactly zero
 }
 
 // EstimateOf estimates the mean of independent samples. A single sample gives no variance, so assumed is used as its
@@ -28,11 +28,11 @@ func EstimateOf(samples []float64, assumed float64) Estimate {
 
 // Plus returns the sum of two independent estimates, with degrees of freedom from the Welch-Satterthwaite equation.
 func (e Estimate) Plus(other Estimate) Estimate {
-	return Estimate{e.Mean + other.Mean, e.Variance + other.Variance, joined(e.Variance, e.Freedom, other.Variance,
-		other.Freedom)}
+	return Estimate{e.Mean + other.Mean, e.Variance + other.Variance, welchSatterthwaite(e.Variance, e.DegreesOfFreedom, other.Variance,
+		other.DegreesOfFreedom)}
 }
 
-func joined(a, freeA, b, freeB float64) float64 {
+func welchSatterthwaite(a, freeA, b, freeB float64) float64 {
 	switch {
 	case a == 0:
 		return freeB
@@ -44,29 +44,31 @@ func joined(a, freeA, b, freeB float64) float64 {
 
 // Interval returns the confidence interval of the mean at significance level alpha (0.05 for 95% confidence). The lower
 // bound is clamped to 0.
-func (e Estimate) Interval(misses float64) (low, high float64) {
+func (e Estimate) Interval(alpha float64) (low, high float64) {
 	if e.Variance == 0 {
 		return e.Mean, e.Mean
 	}
-	far := Student(misses, e.Freedom) * math.Sqrt(e.Variance)
+	far := StudentTQuantile(alpha, e.DegreesOfFreedom) * math.Sqrt(e.Variance)
 	return max(e.Mean-far, 0), e.Mean + far
 }
 
 // MinMinutes is the smallest annual downtime, in minutes, that ratios distinguish from zero. A heuristic: about a third
 // of a second.
-const Least = 0.005
+const MinMinutes = 0.005
 
 // Ratio returns the mean of e divided by the mean of other. Each mean is treated as at least MinMinutes.
-func (e Estimate) Ratio(other Estimate) float64 { return max(e.Mean, Least) / max(other.Mean, Least) }
+func (e Estimate) Ratio(other Estimate) float64 {
+	return max(e.Mean, MinMinutes) / max(other.Mean, MinMinutes)
+}
 
 // RatioInterval returns the confidence interval of e's mean divided by other's mean, at significance level alpha.
-func (e Estimate) Over(other Estimate, misses float64) (low, high float64) {
-	a, b := max(e.Mean, Least), max(other.Mean, Least)
+func (e Estimate) RatioInterval(other Estimate, alpha float64) (low, high float64) {
+	a, b := max(e.Mean, MinMinutes), max(other.Mean, MinMinutes)
 	ratio, varA, varB := a/b, e.Variance/a/a, other.Variance/b/b // varA and varB approximate the variances of the logarithms of the means
 	if varA+varB == 0 {
 		return ratio, ratio
 	}
-	far := math.Exp(Student(misses, joined(varA, e.Freedom, varB, other.Freedom)) * math.Sqrt(varA+varB))
+	far := math.Exp(StudentTQuantile(alpha, welchSatterthwaite(varA, e.DegreesOfFreedom, varB, other.DegreesOfFreedom)) * math.Sqrt(varA+varB))
 	far = min(far, 100) // A heuristic cap: a factor of 100 already means "unknown", and two samples can yield infinity.
 	return ratio / far, ratio * far
 }
@@ -74,13 +76,13 @@ func (e Estimate) Over(other Estimate, misses float64) (low, high float64) {
 // StudentTQuantile returns the two-sided critical value of Student's t distribution at significance level alpha.
 // Substituting the tangent of an angle for t turns the density into a power of the cosine, which is integrated
 // numerically from the tail inward.
-func Student(exceeds, freedom float64) float64 {
+func StudentTQuantile(alpha, freedom float64) float64 {
 	const steps = 2000
 	freedom = min(freedom, 1000)
 	step := math.Pi / 2 / steps
 	up, _ := math.Lgamma(freedom / 2)
 	down, _ := math.Lgamma((freedom + 1) / 2)
-	left := exceeds * math.Sqrt(math.Pi) / 2 * math.Exp(up-down) // the tail area, as a share of the integral from 0 to pi/2
+	left := alpha * math.Sqrt(math.Pi) / 2 * math.Exp(up-down) // the tail area, as a share of the integral from 0 to pi/2
 	density := func(i int) float64 { return math.Pow(math.Sin(float64(i)*step), freedom-1) }
 	before := density(0)
 	for i := range steps {

@@ -11,21 +11,21 @@ import (
 )
 
 //go:embed rates.yaml
-var defaults []byte // read-only
+var defaultRatesYAML []byte // read-only
 
 // Rates holds the annual failure rates and repair times of a cluster's components, and the frequency of planned
 // maintenance and backups.
 type Rates struct {
-	Machine Rate   `yaml:"machine" doc:"a machine loses power or breaks"`
-	Disk    Rate   `yaml:"disk" doc:"a disk dies, and its data with it"`
-	Zone    Rate   `yaml:"zone" doc:"all machines of a zone go down at once"`
-	Link    Rate   `yaml:"link" doc:"two zones cannot reach each other; no default"`
-	Process Rate   `yaml:"process" doc:"a process hangs: etcd, kube-apiserver, haproxy ...; no default"`
-	Mistake Rate   `yaml:"mistake" doc:"somebody stops the whole cluster"`
-	Common  Share  `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
-	Upgrade Work   `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
-	Reboot  Reboot `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
-	Backup  Backup `yaml:"backup" doc:"backups of etcd"`
+	Machine Rate        `yaml:"machine" doc:"a machine loses power or breaks"`
+	Disk    Rate        `yaml:"disk" doc:"a disk dies, and its data with it"`
+	Zone    Rate        `yaml:"zone" doc:"all machines of a zone go down at once"`
+	Link    Rate        `yaml:"link" doc:"two zones cannot reach each other; no default"`
+	Process Rate        `yaml:"process" doc:"a process hangs: etcd, kube-apiserver, haproxy ...; no default"`
+	Mistake Rate        `yaml:"mistake" doc:"somebody stops the whole cluster"`
+	Common  Fraction    `yaml:"common" doc:"of the failures of a machine, so many hit all machines of its kind at once"`
+	Upgrade Maintenance `yaml:"upgrade" doc:"Kubernetes is upgraded, one machine after the other"`
+	Reboot  Reboot      `yaml:"reboot" doc:"all machines reboot for patches, one after the other"`
+	Backup  Backup      `yaml:"backup" doc:"backups of etcd"`
 }
 
 // Backup specifies how often etcd is backed up.
@@ -35,7 +35,7 @@ type Backup struct {
 }
 
 // Maintenance specifies how often planned maintenance, such as an upgrade, is performed on all machines.
-type Work struct {
+type Maintenance struct {
 	PerYear Number `yaml:"perYear" doc:"times a year"`
 	From    string `yaml:"from" doc:"where the number comes from"`
 }
@@ -55,10 +55,10 @@ type Rate struct {
 }
 
 // Component returns a named component that fails and is repaired at this rate.
-func (r *Rate) Part(name string) Part { return Part{name, float64(r.PerYear), r.Repair} }
+func (r *Rate) Component(name string) Component { return Component{name, float64(r.PerYear), r.Repair} }
 
 // Scaled returns a copy of the rates with every failure rate multiplied by factor.
-func (r Rates) Times(factor float64) Rates {
+func (r Rates) Scaled(factor float64) Rates {
 	for _, rate := range []*Rate{&r.Machine, &r.Disk, &r.Zone, &r.Link, &r.Process, &r.Mistake} {
 		rate.PerYear *= Number(factor)
 	}
@@ -69,7 +69,7 @@ func (r Rates) Times(factor float64) Rates {
 // error messages. The error is a *source.Problems.
 func ReadRates(file string, data []byte) (Rates, error) {
 	var rates Rates
-	if err := rates.read("rates.yaml", defaults); err != nil || data == nil {
+	if err := rates.read("rates.yaml", defaultRatesYAML); err != nil || data == nil {
 		return rates, err
 	}
 	return rates, rates.read(file, data)
@@ -99,22 +99,22 @@ func (r *Rates) read(file string, data []byte) error {
 			}
 		}
 	}
-	r.checkLengths(root, problems)
+	r.checkDurations(root, problems)
 	return problems.Err()
 }
 
 // checkDurations rejects repair times that add up to more than a year per year, and reboot or backup durations that are
 // out of range.
-func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
+func (r *Rates) checkDurations(root *source.Node, problems *source.Problems) {
 	for _, entry := range []struct {
 		key string
 		*Rate
 	}{{"machine", &r.Machine}, {"disk", &r.Disk}, {"zone", &r.Zone}, {"link", &r.Link}, {"process", &r.Process},
 		{"mistake", &r.Mistake}} {
 		at, perYear := root.Get(entry.key), float64(entry.PerYear)
-		if at != nil && entry.Repair.Minutes()*perYear > minutesInAYear {
+		if at != nil && entry.Repair.Minutes()*perYear > minutesPerYear {
 			problems.At(cmp.Or(at.Get("repair"), at), "repair: %s, want at most %s, because perYear is %v",
-				entry.Repair, time.Duration(minutesInAYear/perYear)*time.Minute, entry.PerYear)
+				entry.Repair, time.Duration(minutesPerYear/perYear)*time.Minute, entry.PerYear)
 		}
 	}
 	if at := root.Get("reboot"); at != nil && (r.Reboot.Takes < time.Second || r.Reboot.Takes > time.Hour) {
@@ -126,10 +126,10 @@ func (r *Rates) checkLengths(root *source.Node, problems *source.Problems) {
 }
 
 // Fraction is a proportion between 0 and 1. In a file it is written as 0.05 or 5%.
-type Share float64
+type Fraction float64
 
 // DecodeNode decodes a fraction written as a decimal or a percentage.
-func (v *Share) DecodeNode(d *source.Decoder, n *source.Node) {
+func (v *Fraction) DecodeNode(d *source.Decoder, n *source.Node) {
 	text, percent := strings.CutSuffix(n.Text, "%")
 	number, err := strconv.ParseFloat(text, 64)
 	if percent {
@@ -139,11 +139,11 @@ func (v *Share) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Problems.At(n, "%s: %s, want a share as 5%% or 0.05", d.Key(), n.Describe())
 		return
 	}
-	*v = Share(number)
+	*v = Fraction(number)
 }
 
 // Schema returns the JSON Schema of a Fraction.
-func (v *Share) Schema() map[string]any {
+func (v *Fraction) Schema() map[string]any {
 	return map[string]any{"type": []string{"number", "string"}, "pattern": "^[0-9.]+%?$"}
 }
 
@@ -153,8 +153,8 @@ type Number float64
 // DecodeNode decodes a number between 0 and maxNumber, such as 0.56 or 3.
 func (v *Number) DecodeNode(d *source.Decoder, n *source.Node) {
 	number, err := strconv.ParseFloat(n.Text, 64)
-	if n.Kind != source.Scalar || err != nil || !(number >= 0 && number <= most) {
-		d.Problems.At(n, "%s: %s, want a number from 0 to %d", d.Key(), n.Describe(), most)
+	if n.Kind != source.Scalar || err != nil || !(number >= 0 && number <= maxNumber) {
+		d.Problems.At(n, "%s: %s, want a number from 0 to %d", d.Key(), n.Describe(), maxNumber)
 		return
 	}
 	*v = Number(number)
@@ -162,9 +162,9 @@ func (v *Number) DecodeNode(d *source.Decoder, n *source.Node) {
 
 // maxNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
 // a minute.
-const most = minutesInAYear
+const maxNumber = minutesPerYear
 
 // Schema returns the JSON Schema of a Number.
 func (v *Number) Schema() map[string]any {
-	return map[string]any{"type": "number", "minimum": 0, "maximum": most}
+	return map[string]any{"type": "number", "minimum": 0, "maximum": maxNumber}
 }

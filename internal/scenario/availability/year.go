@@ -17,33 +17,33 @@ import (
 // These calculations assume a year of 365 days.
 const (
 	year           = 365 * 24 * time.Hour
-	minutesInAYear = 525_600
+	minutesPerYear = 525_600
 )
 
 // Component is a piece of a cluster that fails and is repaired as a whole.
-type Part struct {
+type Component struct {
 	Name    string
 	PerYear float64       // failures per year of operation; 0 if it never fails or the rate is unknown
 	Repair  time.Duration // mean time to repair (MTTR)
 }
 
 // Unavailability returns the fraction of time that the component is down: MTTR / (MTBF + MTTR).
-func (p Part) Down() float64 {
+func (p Component) Unavailability() float64 {
 	ratio := p.PerYear * float64(p.Repair) / float64(year) // the ratio of MTTR to MTBF
 	return ratio / (1 + ratio)
 }
 
 // AnnualDowntime returns the minutes of downtime per year that the component causes by itself. settled is the fraction
 // of requests that fail while it is down, and seconds is the transient downtime per failure.
-func (p Part) Lost(settled, seconds float64) float64 {
-	return minutesInAYear*p.Down()*settled + p.PerYear*seconds/60
+func (p Component) AnnualDowntime(settled, seconds float64) float64 {
+	return minutesPerYear*p.Unavailability()*settled + p.PerYear*seconds/60
 }
 
 // ComponentSet is a set of component indexes, encoded as runes in ascending order so that it can be used as a map key.
-type Set string
+type ComponentSet string
 
 // With returns the set with component i added.
-func (s Set) With(i int) Set {
+func (s ComponentSet) With(i int) ComponentSet {
 	if s.Has(i) {
 		return s
 	}
@@ -51,14 +51,14 @@ func (s Set) With(i int) Set {
 	if at < 0 {
 		at = len(s)
 	}
-	return s[:at] + Set(rune(i)) + s[at:]
+	return s[:at] + ComponentSet(rune(i)) + s[at:]
 }
 
 // Has reports whether component i is in the set.
-func (s Set) Has(i int) bool { return strings.ContainsRune(string(s), rune(i)) }
+func (s ComponentSet) Has(i int) bool { return strings.ContainsRune(string(s), rune(i)) }
 
 // Indexes returns the component indexes in the set, in ascending order.
-func (s Set) Parts() []int {
+func (s ComponentSet) Indexes() []int {
 	var all []int
 	for _, r := range string(s) {
 		all = append(all, int(r))
@@ -67,12 +67,12 @@ func (s Set) Parts() []int {
 }
 
 // failureStates returns every set of up to maxFailures components that can fail, smallest sets first.
-func sets(parts []Part, most int) []Set {
-	all := []Set{""}
-	for begin, size := 0, 1; size <= most; size++ {
+func failureStates(parts []Component, maxFailures int) []ComponentSet {
+	all := []ComponentSet{""}
+	for begin, size := 0, 1; size <= maxFailures; size++ {
 		end := len(all)
 		for _, s := range all[begin:end] {
-			for i := slices.Max(append(s.Parts(), -1)) + 1; i < len(parts); i++ { // add indexes in ascending order so that each set is generated once
+			for i := slices.Max(append(s.Indexes(), -1)) + 1; i < len(parts); i++ { // add indexes in ascending order so that each set is generated once
 				if parts[i].PerYear > 0 {
 					all = append(all, s.With(i))
 				}
@@ -86,9 +86,9 @@ func sets(parts []Part, most int) []Set {
 // Losses describes the impact of component failures on one SLO.
 type Losses interface {
 	// Settled returns the fraction of requests that fail in the steady state while the given components are down.
-	Settled(down Set) float64
+	Settled(down ComponentSet) float64
 	// Transient returns the additional seconds of downtime when one more component fails and when it recovers.
-	Change(down Set, part int) (failover, back float64)
+	Transient(down ComponentSet, part int) (failover, back float64)
 }
 
 // Year holds the expected downtime of one SLO in an average year.
@@ -98,7 +98,7 @@ type Year struct {
 	NotCovered float64 // upper bound on the minutes of downtime in states with more failed components than were considered
 	Outages    float64 // number of outages per year that last until a repair
 	Length     time.Duration
-	Shares     map[Set]float64 // minutes of downtime attributed to each set of failed components, including transitions into and out of it
+	Shares     map[ComponentSet]float64 // minutes of downtime attributed to each set of failed components, including transitions into and out of it
 }
 
 // Minutes returns the total minutes of downtime over all states that were considered.
@@ -106,26 +106,26 @@ func (y *Year) Minutes() float64 { return y.Settled + y.Failover }
 
 // OutageThreshold is the fraction of failed requests at which a state counts as an outage. A heuristic: fewer failures
 // may be noise.
-const Lasting = 0.01
+const OutageThreshold = 0.01
 
 // ComputeYear returns the expected annual downtime, considering all states in which at most maxFailures components are
 // down.
-func Of(parts []Part, most int, losses Losses) Year {
-	y := Year{Shares: map[Set]float64{}}
+func ComputeYear(parts []Component, maxFailures int, losses Losses) Year {
+	y := Year{Shares: map[ComponentSet]float64{}}
 	covered, out := 0.0, 0.0
-	for _, down := range sets(parts, most) {
+	for _, down := range failureStates(parts, maxFailures) {
 		p := probability(parts, down)
 		covered += p
 		settled := losses.Settled(down)
-		y.add(down, minutesInAYear*p*settled, &y.Settled)
-		if settled >= Lasting {
+		y.add(down, minutesPerYear*p*settled, &y.Settled)
+		if settled >= OutageThreshold {
 			out += p
 		}
-		if len(down.Parts()) < most {
-			y.changes(parts, down, p, losses)
+		if len(down.Indexes()) < maxFailures {
+			y.addTransitions(parts, down, p, losses)
 		}
 	}
-	y.NotCovered = minutesInAYear * max(1-covered, 0)
+	y.NotCovered = minutesPerYear * max(1-covered, 0)
 	if y.Outages > 0 {
 		y.Length = time.Duration(out / y.Outages * float64(year))
 	}
@@ -133,7 +133,7 @@ func Of(parts []Part, most int, losses Losses) Year {
 }
 
 // add adds minutes of downtime both to the entry for the set of failed components and to *sum.
-func (y *Year) add(down Set, minutes float64, sum *float64) {
+func (y *Year) add(down ComponentSet, minutes float64, sum *float64) {
 	if minutes > 0 {
 		y.Shares[down] += minutes
 		*sum += minutes
@@ -141,13 +141,13 @@ func (y *Year) add(down Set, minutes float64, sum *float64) {
 }
 
 // probability returns the fraction of time during which exactly the given components are down.
-func probability(parts []Part, down Set) float64 {
+func probability(parts []Component, down ComponentSet) float64 {
 	p := 1.0
 	for i, part := range parts {
 		if down.Has(i) {
-			p *= part.Down()
+			p *= part.Unavailability()
 		} else {
-			p *= 1 - part.Down()
+			p *= 1 - part.Unavailability()
 		}
 	}
 	return p
@@ -155,15 +155,15 @@ func probability(parts []Part, down Set) float64 {
 
 // addTransitions adds the transient downtime from one more component failing and recovering, starting from a state that
 // has probability p. It also counts the outages that such a failure starts.
-func (y *Year) changes(parts []Part, down Set, p float64, losses Losses) {
-	works := losses.Settled(down) < Lasting
+func (y *Year) addTransitions(parts []Component, down ComponentSet, p float64, losses Losses) {
+	works := losses.Settled(down) < OutageThreshold
 	for i, part := range parts {
 		if part.PerYear == 0 || down.Has(i) {
 			continue
 		}
-		failover, back := losses.Change(down, i)
+		failover, back := losses.Transient(down, i)
 		y.add(down.With(i), p*part.PerYear*(failover+back)/60, &y.Failover)
-		if works && losses.Settled(down.With(i)) >= Lasting {
+		if works && losses.Settled(down.With(i)) >= OutageThreshold {
 			y.Outages += p * part.PerYear
 		}
 	}

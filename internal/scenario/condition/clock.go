@@ -16,7 +16,7 @@ import (
 // known in advance, so they need not be evaluated in between.
 
 // comparisonOperators lists the operators whose result, when comparing t with a constant, changes only at known times.
-var comparisons = [...]string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals,
+var comparisonOperators = [...]string{operators.Equals, operators.NotEquals, operators.Less, operators.LessEquals,
 	operators.Greater, operators.GreaterEquals}
 
 // clockUnits maps CEL's duration accessors, such as getSeconds, to their units.
@@ -25,13 +25,13 @@ var clockUnits = map[string]time.Duration{overloads.TimeGetHours: time.Hour, ove
 
 // timeBreakpoints returns the sorted times at which comparisons of t with constants change their result. all is false
 // if t is also used in any other way.
-func (l *Language) moments(checked *celast.AST) (list []time.Duration, all bool) {
+func (l *Language) timeBreakpoints(checked *celast.AST) (list []time.Duration, all bool) {
 	all = true
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.IdentKind)) {
 		if e.AsIdent() != "t" || isLocal(e) {
 			continue
 		}
-		at, known := l.compared(checked, e)
+		at, known := l.breakpointsOf(checked, e)
 		list, all = append(list, at...), all && known
 	}
 	slices.Sort(list)
@@ -40,21 +40,21 @@ func (l *Language) moments(checked *celast.AST) (list []time.Duration, all bool)
 
 // breakpointsOf returns the times at which the comparison containing this use of t changes its result. known is false
 // if t is not being compared with a constant.
-func (l *Language) compared(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
+func (l *Language) breakpointsOf(checked *celast.AST, t celast.NavigableExpr) (at []time.Duration, known bool) {
 	side, unit := t, time.Nanosecond
 	outer, ok := side.Parent()
 	if ok && outer.Kind() == celast.CallKind && clockUnits[outer.AsCall().FunctionName()] > 0 {
 		side, unit = outer, clockUnits[outer.AsCall().FunctionName()]
 		outer, ok = side.Parent()
 	}
-	if !ok || outer.Kind() != celast.CallKind || !slices.Contains(comparisons[:], outer.AsCall().FunctionName()) {
+	if !ok || outer.Kind() != celast.CallKind || !slices.Contains(comparisonOperators[:], outer.AsCall().FunctionName()) {
 		return nil, false
 	}
 	other := outer.AsCall().Args()[0]
 	if other.ID() == side.ID() {
 		other = outer.AsCall().Args()[1]
 	}
-	value, known := l.constant(checked, other)
+	value, known := l.evalConstant(checked, other)
 	if !known || value < 0 || value >= math.MaxInt64/int64(unit) {
 		return nil, known // t never reaches this value, or the value is unknown
 	}
@@ -62,8 +62,8 @@ func (l *Language) compared(checked *celast.AST, t celast.NavigableExpr) (at []t
 }
 
 // evalConstant evaluates an expression that is a constant duration or integer. known is false for any other expression.
-func (l *Language) constant(checked *celast.AST, e celast.Expr) (value int64, known bool) {
-	program := l.part(checked, e)
+func (l *Language) evalConstant(checked *celast.AST, e celast.Expr) (value int64, known bool) {
+	program := l.compileSubexpression(checked, e)
 	if program == nil {
 		return 0, false
 	}
@@ -82,7 +82,7 @@ func (l *Language) constant(checked *celast.AST, e celast.Expr) (value int64, kn
 
 // compileSubexpression compiles part of an expression on its own. It returns nil if that part is not valid in
 // isolation.
-func (l *Language) part(checked *celast.AST, e celast.Expr) cel.Program {
+func (l *Language) compileSubexpression(checked *celast.AST, e celast.Expr) cel.Program {
 	text, err := cel.ExprToString(e, checked.SourceInfo())
 	if err != nil {
 		return nil
@@ -91,7 +91,7 @@ func (l *Language) part(checked *celast.AST, e celast.Expr) cel.Program {
 	if issues.Err() != nil {
 		return nil
 	}
-	program, err := l.env.Program(ast, limits(ast.NativeRep())...)
+	program, err := l.env.Program(ast, costLimitOptions(ast.NativeRep())...)
 	if err != nil {
 		return nil
 	}

@@ -23,36 +23,36 @@ type Condition struct {
 	Text string
 	// Inputs lists the parts of the cluster state that the expression reads. UsesTime is true if it reads the scenario
 	// time t.
-	Inputs []truth.Input
-	Clock  bool
+	Inputs   []truth.Input
+	UsesTime bool
 	// Breakpoints lists the known scenario times at which the passage of time alone can change the result.
-	Moments []time.Duration
+	Breakpoints []time.Duration
 	// Workloads lists the workload names that the expression passes to podsOf.
 	Workloads []Mention
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
-	Always, Constant bool
+	IsConstant, ConstantValue bool
 
 	// UnverifiedFields lists the status and Lease fields that the expression reads, if it relies on nothing else. Anyone
 	// with API write access can forge these fields.
-	Believes []string
+	UnverifiedFields []string
 
-	restless bool     // true if time can also change the result between Breakpoints
-	lists    []string // the object list variables, such as pods, that the expression uses
-	program  cel.Program
-	counted  func() cel.Program // lazily compiles the variant optimized for large clusters; returns nil if there is none
-	left     func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
-	seen     uint64             // sum of the inputs' change counters at the last evaluation, plus 1
-	passed   int                // number of breakpoints that had passed at the last evaluation
-	last     Value
-	spent    uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
+	changesAnyTime    bool     // true if time can also change the result between Breakpoints
+	lists             []string // the object list variables, such as pods, that the expression uses
+	program           cel.Program
+	incremental       func() cel.Program // lazily compiles the variant optimized for large clusters; returns nil if there is none
+	leftOperand       func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
+	lastGeneration    uint64             // sum of the inputs' change counters at the last evaluation, plus 1
+	breakpointsPassed int                // number of breakpoints that had passed at the last evaluation
+	last              Result
+	totalCost         uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
 }
 
 // Result is the outcome of evaluating a condition.
-type Value struct {
+type Result struct {
 	Holds bool
 	Err   string // the evaluation error, if any; Holds is then false
 	// TooExpensive is true if evaluation exceeded the cost limit. The condition is then not evaluated again.
-	GivenUp bool
+	TooExpensive bool
 }
 
 // Mention is a name that occurs in an expression, with its byte offset in the expression's text.
@@ -71,9 +71,9 @@ type Issue struct {
 func (l *Language) Compile(text string) (*Condition, []Issue) {
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
-		return nil, l.translate(text, issues)
+		return nil, l.convertIssues(text, issues)
 	}
-	if issue := noCondition(ast); issue != nil {
+	if issue := checkBoolean(ast); issue != nil {
 		return nil, issue
 	}
 	c := &Condition{Text: text}
@@ -83,21 +83,21 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 		switch e.Kind() {
 		case celast.IdentKind:
 			if !isLocal(e.(celast.NavigableExpr)) {
-				c.uses(e.AsIdent())
+				c.useVariable(e.AsIdent())
 			}
 		case celast.CallKind:
 			for _, input := range functionInputs(e.AsCall().FunctionName()) {
-				c.look(input)
+				c.addInput(input)
 			}
 			if call := e.AsCall(); call.FunctionName() == "podsOf" {
-				if name, ok := literal(call.Args()[1]); ok {
+				if name, ok := stringLiteral(call.Args()[1]); ok {
 					at := checked.SourceInfo().GetStartLocation(call.Args()[1].ID())
 					c.Workloads = append(c.Workloads, Mention{byteOffset(text, at.Line(), at.Column()), name})
 				}
 			}
-			name, message := l.unknownName(e.AsCall())
+			name, message := l.findUnknownName(e.AsCall())
 			if message == "" {
-				name, message = impossibleState(e.AsCall())
+				name, message = findInvalidEnumValue(e.AsCall())
 			}
 			if message != "" {
 				at := checked.SourceInfo().GetStartLocation(name.ID())
@@ -109,32 +109,32 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 		return nil, wrong
 	}
 	slices.Sort(c.Inputs)
-	c.Believes = believes(checked.Expr(), c.Inputs)
-	if c.Clock {
-		moments, all := l.moments(checked)
-		c.Moments, c.restless = moments, !all
+	c.UnverifiedFields = unverifiedFields(checked.Expr(), c.Inputs)
+	if c.UsesTime {
+		moments, all := l.timeBreakpoints(checked)
+		c.Breakpoints, c.changesAnyTime = moments, !all
 	}
-	program, err := l.env.Program(ast, limits(checked)...)
+	program, err := l.env.Program(ast, costLimitOptions(checked)...)
 	if err != nil {
 		return nil, []Issue{{0, err.Error()}}
 	}
 	c.program = program
-	if len(c.Inputs) == 0 && !c.Clock { // the expression is independent of the cluster, so evaluate it now to surface errors
+	if len(c.Inputs) == 0 && !c.UsesTime { // the expression is independent of the cluster, so evaluate it now to surface errors
 		out, _, err := program.Eval(cel.NoVars())
 		if err != nil {
-			return nil, []Issue{{0, worded(err)}}
+			return nil, []Issue{{0, errorMessage(err)}}
 		}
-		c.Always, c.Constant = true, out == types.True
-	} else if value, known := foregone(checked.Expr()); known {
-		c.Always, c.Constant = true, value
+		c.IsConstant, c.ConstantValue = true, out == types.True
+	} else if value, known := constantResult(checked.Expr()); known {
+		c.IsConstant, c.ConstantValue = true, value
 	}
-	c.counted = once(func() cel.Program { return l.counted(ast) })
-	c.left = once(func() cel.Program { return l.leftSide(checked) })
+	c.incremental = lazyProgram(func() cel.Program { return l.compileIncremental(ast) })
+	c.leftOperand = lazyProgram(func() cel.Program { return l.leftSide(checked) })
 	return c, nil
 }
 
 // checkBoolean returns an issue if the expression does not have a boolean type.
-func noCondition(ast *cel.Ast) []Issue {
+func checkBoolean(ast *cel.Ast) []Issue {
 	out := ast.OutputType()
 	if out.IsExactType(cel.BoolType) || out.IsExactType(cel.DynType) {
 		return nil
@@ -143,7 +143,7 @@ func noCondition(ast *cel.Ast) []Issue {
 }
 
 // lazyProgram returns a function that calls compile on first use and caches the result.
-func once(compile func() cel.Program) func() cel.Program {
+func lazyProgram(compile func() cel.Program) func() cel.Program {
 	var program cel.Program
 	done := false
 	return func() cel.Program {
@@ -170,13 +170,13 @@ func isLocal(ident celast.NavigableExpr) bool {
 	return false
 }
 
-func (c *Condition) uses(name string) {
+func (c *Condition) useVariable(name string) {
 	if name == "t" {
-		c.Clock = true
+		c.UsesTime = true
 	}
-	for _, v := range vocabulary {
+	for _, v := range allVariables {
 		if v.name == name {
-			c.look(v.input)
+			c.addInput(v.input)
 			if v.isList() {
 				c.lists = append(c.lists, name)
 			}
@@ -184,7 +184,7 @@ func (c *Condition) uses(name string) {
 	}
 }
 
-func (c *Condition) look(input truth.Input) {
+func (c *Condition) addInput(input truth.Input) {
 	if !slices.Contains(c.Inputs, input) {
 		c.Inputs = append(c.Inputs, input)
 	}
@@ -192,21 +192,21 @@ func (c *Condition) look(input truth.Input) {
 
 // findUnknownName looks for a string literal in a call that names a machine, node, probe or component that does not
 // exist. It returns the literal and an error message, or "" if there is none.
-func (l *Language) unknownName(call celast.CallExpr) (at celast.Expr, message string) {
+func (l *Language) findUnknownName(call celast.CallExpr) (at celast.Expr, message string) {
 	args := call.Args()
 	check := func(i int, what string, known []string) (celast.Expr, string) {
 		if i >= len(args) {
 			return nil, ""
 		}
-		name, ok := literal(args[i])
+		name, ok := stringLiteral(args[i])
 		if !ok || known == nil || slices.Contains(known, name) {
 			return nil, ""
 		}
-		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.Suggest(name, known), shorten(known))
+		return args[i], fmt.Sprintf("no %s %q%s; there are: %s", what, name, source.Suggest(name, known), joinTruncated(known))
 	}
 	switch call.FunctionName() {
 	case "leaders", "holder":
-		return check(1, "component with a lock", Components())
+		return check(1, "component with a lock", LeaderElectedComponents())
 	case "on":
 		if len(args) == 1 {
 			return check(0, "machine", l.names.Nodes)
@@ -229,7 +229,7 @@ func (l *Language) unknownName(call celast.CallExpr) (at celast.Expr, message st
 }
 
 // stringLiteral returns the value of e if e is a string literal.
-func literal(e celast.Expr) (string, bool) {
+func stringLiteral(e celast.Expr) (string, bool) {
 	if e.Kind() != celast.LiteralKind {
 		return "", false
 	}
@@ -237,7 +237,7 @@ func literal(e celast.Expr) (string, bool) {
 	return string(text), ok
 }
 
-func shorten(words []string) string {
+func joinTruncated(words []string) string {
 	if len(words) == 0 {
 		return "none"
 	}
@@ -253,47 +253,47 @@ func (l *Language) leftSide(checked *celast.AST) cel.Program {
 	if e.Kind() != celast.CallKind || len(e.AsCall().Args()) != 2 {
 		return nil
 	}
-	if !slices.Contains(comparisons[:], e.AsCall().FunctionName()) {
+	if !slices.Contains(comparisonOperators[:], e.AsCall().FunctionName()) {
 		return nil
 	}
-	return l.part(checked, e.AsCall().Args()[0])
+	return l.compileSubexpression(checked, e.AsCall().Args()[0])
 }
 
 // Evaluate returns the condition's current result. If none of its inputs has changed since the previous call, it
 // returns the cached result and changed is false.
-func (c *Condition) Evaluate(o *Observer) (value Value, changed bool) {
+func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	sum := uint64(1)
 	changes := o.World.Changes()
 	for _, input := range c.Inputs {
-		sum += changes.Of[input]
+		sum += changes.ByInput[input]
 	}
 	passed := 0
-	for passed < len(c.Moments) && c.Moments[passed] <= o.Now() {
+	for passed < len(c.Breakpoints) && c.Breakpoints[passed] <= o.Now() {
 		passed++
 	}
-	if c.last.GivenUp || sum == c.seen && passed == c.passed && !c.restless {
+	if c.last.TooExpensive || sum == c.lastGeneration && passed == c.breakpointsPassed && !c.changesAnyTime {
 		return c.last, false
 	}
-	c.seen, c.passed = sum, passed
+	c.lastGeneration, c.breakpointsPassed = sum, passed
 	program := c.program
-	if o.isLong(c.lists) {
-		if counted := c.counted(); counted != nil {
+	if o.hasLongList(c.lists) {
+		if counted := c.incremental(); counted != nil {
 			program = counted
 		}
 	}
 	out, details, err := program.Eval(activation(o))
 	if details != nil && details.ActualCost() != nil {
-		c.spent += *details.ActualCost()
+		c.totalCost += *details.ActualCost()
 	}
 	switch {
-	case tooMuch(err) || c.spent > maxSpent:
-		c.last = Value{Err: tooMuchText, GivenUp: true}
+	case isLimitExceeded(err) || c.totalCost > maxTotalCost:
+		c.last = Result{Err: limitExceededMessage, TooExpensive: true}
 	case err != nil:
-		c.last = Value{Err: err.Error()}
+		c.last = Result{Err: err.Error()}
 	case out == types.True || out == types.False:
-		c.last = Value{Holds: out == types.True}
+		c.last = Result{Holds: out == types.True}
 	default:
-		c.last = Value{Err: fmt.Sprintf("the expression is %s, not true or false", write(out))}
+		c.last = Result{Err: fmt.Sprintf("the expression is %s, not true or false", formatValue(out))}
 	}
 	return c.last, true
 }
@@ -304,7 +304,7 @@ func (c *Condition) Explain(o *Observer) string {
 	if c.last.Err != "" {
 		return c.last.Err
 	}
-	left := c.left()
+	left := c.leftOperand()
 	if left == nil {
 		return ""
 	}
@@ -312,7 +312,7 @@ func (c *Condition) Explain(o *Observer) string {
 	if err != nil {
 		return err.Error()
 	}
-	return write(out)
+	return formatValue(out)
 }
 
 func typeName(name string) string {

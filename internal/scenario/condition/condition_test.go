@@ -10,16 +10,16 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-func observe(w *world, l *Language) *Observer {
+func newTestObserver(w *fakeWorld, l *Language) *Observer {
 	return l.Bind(&Observer{World: w, Now: func() time.Duration { return 65 * time.Second },
 		Traffic: func() map[string]TrafficView {
 			return map[string]TrafficView{"web": {OK: 5, Failed: 1, Up: true, LongestOutage: 2 * time.Second}}
 		}})
 }
 
-func TestEveryNameOfTheLanguageCanBeUsed(t *testing.T) {
+func TestAllVariablesAndFunctionsEvaluate(t *testing.T) {
 	l := New(Names{})
-	o := observe(newWorld(), l)
+	o := newTestObserver(newFakeWorld(), l)
 	for _, text := range []string{
 		`t > duration("1m") && t < duration("2m")`,
 		`nodes["worker-1"].ready == "Unknown"`,
@@ -58,12 +58,12 @@ func TestEveryNameOfTheLanguageCanBeUsed(t *testing.T) {
 		c, issues := l.Compile(text)
 		require.Empty(t, issues, text)
 		value, changed := c.Evaluate(o)
-		assert.Equal(t, Value{Holds: true}, value, text)
+		assert.Equal(t, Result{Holds: true}, value, text)
 		assert.True(t, changed)
 	}
 }
 
-func TestMistakesAreFoundBeforeTheRunWithTheirPlace(t *testing.T) {
+func TestCompileErrorsHaveOffsets(t *testing.T) {
 	l := New(Names{Machines: []string{"cp-1", "worker-1"}, Nodes: []string{"cp-1", "worker-1"}, Traffic: []string{"web"},
 		Servers: []string{"cp-1"}})
 	for _, test := range []struct {
@@ -114,9 +114,9 @@ func TestMistakesAreFoundBeforeTheRunWithTheirPlace(t *testing.T) {
 	}
 }
 
-func TestWhatFailsWhileRunningIsFalseAndSaysWhy(t *testing.T) {
+func TestRuntimeErrorIsFalseWithReason(t *testing.T) {
 	l := New(Names{})
-	o := observe(newWorld(), l)
+	o := newTestObserver(newFakeWorld(), l)
 	for text, why := range map[string]string{ // any order: each test case is independent
 		`nodes["worker-2"].ready == "True"`:                                      "no such key: worker-2",
 		`pods[0].spec.nodeName == "worker-1"`:                                    "no such key: nodeName",
@@ -138,21 +138,21 @@ func TestWhatFailsWhileRunningIsFalseAndSaysWhy(t *testing.T) {
 	}
 }
 
-func TestVariableOfAMacroHidesTheNameOfAnInput(t *testing.T) {
+func TestMacroVariableShadowsInput(t *testing.T) {
 	l := New(Names{})
 	c, issues := l.Compile(`nodes.exists(n, has(nodes[n].spec.taints) && nodes[n].spec.taints.exists(t, t.key == "x"))`)
 	require.Empty(t, issues)
-	assert.False(t, c.Clock, "t is a taint here")
+	assert.False(t, c.UsesTime, "t is a taint here")
 	assert.Equal(t, []truth.Input{truth.Nodes}, c.Inputs)
 	c, issues = l.Compile(`pods.filter(t, t.metadata.name == "x").size() == 0 && t > duration("1m")`)
 	require.Empty(t, issues)
-	assert.True(t, c.Clock)
+	assert.True(t, c.UsesTime)
 }
 
 func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
 	l := New(Names{})
-	w := newWorld()
-	o := observe(w, l)
+	w := newFakeWorld()
+	o := newTestObserver(w, l)
 	c, issues := l.Compile(`podsOf("web").size() == 2 && etcd.quorum`)
 	require.Empty(t, issues)
 	assert.Equal(t, []truth.Input{truth.Pods, truth.ReplicaSets, truth.EtcdState}, c.Inputs)
@@ -173,10 +173,10 @@ func TestConditionIsEvaluatedOnlyWhenAnInputChanged(t *testing.T) {
 }
 
 // A condition that compares t with constants must be reevaluated only at the times when its result can change.
-func TestConditionKnowsWhenTheClockMatters(t *testing.T) {
+func TestTimeComparisonsReevaluateOnlyAtBreakpoints(t *testing.T) {
 	l := New(Names{})
 	now := time.Duration(0)
-	o := l.Bind(&Observer{World: newWorld(), Now: func() time.Duration { return now }})
+	o := l.Bind(&Observer{World: newFakeWorld(), Now: func() time.Duration { return now }})
 	for _, test := range []struct {
 		text    string
 		moments []time.Duration
@@ -193,7 +193,7 @@ func TestConditionKnowsWhenTheClockMatters(t *testing.T) {
 	} {
 		c, issues := l.Compile(test.text)
 		require.Empty(t, issues, test.text)
-		assert.Equal(t, test.moments, c.Moments, test.text)
+		assert.Equal(t, test.moments, c.Breakpoints, test.text)
 		now = 0
 		c.Evaluate(o)
 		now = time.Nanosecond
@@ -221,8 +221,8 @@ func BenchmarkCompile(b *testing.B) {
 
 func BenchmarkEvaluate(b *testing.B) {
 	l := New(Names{})
-	w := newWorld()
-	o := observe(w, l)
+	w := newFakeWorld()
+	o := newTestObserver(w, l)
 	c, _ := l.Compile(`podsOf("web").ready().size() == 2`)
 	for b.Loop() {
 		w.changes.Touch(truth.Pods)
@@ -231,7 +231,7 @@ func BenchmarkEvaluate(b *testing.B) {
 }
 
 // A learner can forge fields that exist only in the API, but not state that machines or probe responses confirm.
-func TestBelievesNamesWhatAnybodyCanWrite(t *testing.T) {
+func TestUnverifiedFieldsListsForgeableFields(t *testing.T) {
 	for text, fields := range map[string][]string{ // any order: each test case is independent
 		`pods.all(p, p.status.phase == "Running")`:                                {"status.phase"},
 		`deployments.exists(d, d.status.readyReplicas == 2)`:                      {"status.readyReplicas"},
@@ -244,6 +244,6 @@ func TestBelievesNamesWhatAnybodyCanWrite(t *testing.T) {
 	} {
 		c, issues := New(Names{}).Compile(text)
 		require.Empty(t, issues, text)
-		require.Equal(t, fields, c.Believes, text)
+		require.Equal(t, fields, c.UnverifiedFields, text)
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // longListThreshold is the list length at which the incremental variant of an expression is compiled. A heuristic:
 // scanning shorter lists is just as fast.
-const manyObjects = 300
+const longListThreshold = 300
 
 // countingCalls maps each macro to the internal function that replaces it. The "@" prefix keeps user expressions from
 // calling these functions.
@@ -27,21 +27,21 @@ var countingCalls = map[string]string{operators.Filter: "@where", operators.All:
 
 // singletonListPrefix prefixes the name of the one-element list against which a macro body is evaluated, as in
 // only_pods.
-const only = "only_"
+const singletonListPrefix = "only_"
 
 // compileIncremental recompiles an expression with its macros over object lists replaced by incremental counts. It
 // returns nil if no macro can be replaced.
-func (l *Language) counted(ast *cel.Ast) cel.Program {
-	replacing := &replacing{language: l}
+func (l *Language) compileIncremental(ast *cel.Ast) cel.Program {
+	replacing := &macroReplacer{language: l}
 	optimizer, err := cel.NewStaticOptimizer(replacing)
 	if err != nil {
 		return nil
 	}
 	better, issues := optimizer.Optimize(l.env, ast)
-	if issues.Err() != nil || replacing.done == 0 {
+	if issues.Err() != nil || replacing.replaced == 0 {
 		return nil
 	}
-	program, err := l.env.Program(better, limits(better.NativeRep())...)
+	program, err := l.env.Program(better, costLimitOptions(better.NativeRep())...)
 	if err != nil {
 		return nil
 	}
@@ -49,36 +49,36 @@ func (l *Language) counted(ast *cel.Ast) cel.Program {
 }
 
 // macroReplacer is a CEL optimizer that replaces list macros with incremental counting functions.
-type replacing struct {
+type macroReplacer struct {
 	language *Language
-	done     int
+	replaced int
 }
 
 // Optimize implements cel.ASTOptimizer.
-func (r *replacing) Optimize(ctx *cel.OptimizerContext, ast *celast.AST) *celast.AST {
+func (r *macroReplacer) Optimize(ctx *cel.OptimizerContext, ast *celast.AST) *celast.AST {
 	for r.replaceOne(ctx, ast) {
-		r.done++
+		r.replaced++
 	}
 	return ast
 }
 
-func (r *replacing) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) bool {
+func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) bool {
 	for _, e := range celast.MatchDescendants(celast.NavigateAST(ast), celast.KindMatcher(celast.ComprehensionKind)) {
 		call, ok := ast.SourceInfo().GetMacroCall(e.ID())
 		if !ok || countingCalls[call.AsCall().FunctionName()] == "" || len(call.AsCall().Args()) != 2 {
 			continue
 		}
 		loop := e.AsComprehension()
-		list := selectsFrom(loop.IterRange())
-		if list == "" || !looksOnlyAt(e, loop) {
+		list := sourceList(loop.IterRange())
+		if list == "" || !usesOnlyLocals(e, loop) {
 			continue
 		}
 		body, err := cel.ExprToString(call.AsCall().Args()[1], ast.SourceInfo())
 		if err != nil {
 			continue
 		}
-		test := only + list + ".exists(" + call.AsCall().Args()[0].AsIdent() + ", " + body + ")"
-		if !r.language.test(list, test) {
+		test := singletonListPrefix + list + ".exists(" + call.AsCall().Args()[0].AsIdent() + ", " + body + ")"
+		if !r.language.registerPredicate(list, test) {
 			continue
 		}
 		ctx.UpdateExpr(e, ctx.NewCall(countingCalls[call.AsCall().FunctionName()], loop.IterRange(),
@@ -90,11 +90,11 @@ func (r *replacing) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) bool 
 
 // sourceList returns the name of the object list that an expression selects from, such as "pods" for
 // podsOf(...).running(), or "" if there is none.
-func selectsFrom(e celast.Expr) string {
+func sourceList(e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:
-		for i := range vocabulary {
-			if vocabulary[i].name == e.AsIdent() && vocabulary[i].isList() {
+		for i := range allVariables {
+			if allVariables[i].name == e.AsIdent() && allVariables[i].isList() {
 				return e.AsIdent()
 			}
 		}
@@ -104,16 +104,16 @@ func selectsFrom(e celast.Expr) string {
 		case "podsOf":
 			return "pods"
 		case "on", "ready", "running", "terminating", "pending":
-			return selectsFrom(call.Target())
+			return sourceList(call.Target())
 		case "@where":
-			return selectsFrom(call.Args()[0])
+			return sourceList(call.Args()[0])
 		}
 	}
 	return ""
 }
 
 // usesOnlyLocals reports whether a macro's body refers only to macro-bound variables.
-func looksOnlyAt(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
+func usesOnlyLocals(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
 	names := celast.MatchDescendants(e, celast.KindMatcher(celast.IdentKind))
 	within := map[int64]bool{}
 	celast.PostOrderVisit(loop.IterRange(), celast.NewExprVisitor(func(e celast.Expr) { within[e.ID()] = true }))
@@ -127,34 +127,34 @@ func looksOnlyAt(e celast.NavigableExpr, loop celast.ComprehensionExpr) bool {
 
 // registerPredicate compiles a macro body into a per-object predicate and registers it under its text. It returns false
 // if the body does not compile on its own.
-func (l *Language) test(list, text string) bool {
-	if _, known := l.registry.tests[text]; known {
+func (l *Language) registerPredicate(list, text string) bool {
+	if _, known := l.registry.predicates[text]; known {
 		return true
 	}
-	if l.alone == nil {
+	if l.predicateEnv == nil {
 		var lists []cel.EnvOption
-		for _, v := range vocabulary {
+		for _, v := range allVariables {
 			if v.isList() {
-				lists = append(lists, cel.Variable(only+v.name, l.registry.variableType(v)))
+				lists = append(lists, cel.Variable(singletonListPrefix+v.name, l.registry.variableType(v)))
 			}
 		}
 		alone, err := l.env.Extend(lists...)
 		if err != nil {
 			return false
 		}
-		l.alone = alone
+		l.predicateEnv = alone
 	}
-	ast, issues := compileIn(l.alone, text)
+	ast, issues := compileIn(l.predicateEnv, text)
 	if issues.Err() != nil {
 		return false
 	}
-	program, err := l.alone.Program(ast, limits(ast.NativeRep())...)
+	program, err := l.predicateEnv.Program(ast, costLimitOptions(ast.NativeRep())...)
 	if err != nil {
 		return false
 	}
-	l.registry.tests[text] = test{text, func(obj api.Object) (bool, error) {
+	l.registry.predicates[text] = predicate{text, func(obj api.Object) (bool, error) {
 		alone := types.NewRefValList(l.registry, []ref.Val{l.registry.value(reflect.ValueOf(obj))})
-		out, _, err := program.Eval(map[string]any{only + list: alone})
+		out, _, err := program.Eval(map[string]any{singletonListPrefix + list: alone})
 		return out == types.True, err
 	}}
 	return true
@@ -166,39 +166,39 @@ func (l *Language) test(list, text string) bool {
 func (r *registry) countingFunctions() []cel.EnvOption {
 	list := types.NewListType(types.NewTypeParamType("T"))
 	call := func(function string, result *types.Type, of func(all, those *selection) ref.Val) cel.EnvOption {
-		return cel.Function(function, noGuards, cel.Overload("list_"+function, []*cel.Type{list, cel.StringType},
+		return cel.Function(function, noTypeGuards, cel.Overload("list_"+function, []*cel.Type{list, cel.StringType},
 			result, cel.BinaryBinding(func(list, test ref.Val) ref.Val {
 				all := list.(*selection)
-				return of(all, all.where(r.tests[string(test.(types.String))]))
+				return of(all, all.where(r.predicates[string(test.(types.String))]))
 			})))
 	}
 	return []cel.EnvOption{
 		call("@where", list, func(_, those *selection) ref.Val {
-			if t := those.tally(); t.wrong > 0 {
-				return types.WrapErr(t.problem)
+			if t := those.currentCount(); t.errorCount > 0 {
+				return types.WrapErr(t.lastErr)
 			}
 			return those
 		}),
 		call("@one", types.BoolType, func(_, those *selection) ref.Val {
-			t := those.tally()
-			if t.wrong > 0 {
-				return types.WrapErr(t.problem)
+			t := those.currentCount()
+			if t.errorCount > 0 {
+				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count == 1)
 		}),
 		call("@some", types.BoolType, func(_, those *selection) ref.Val {
-			t := those.tally()
-			if t.count == 0 && t.wrong > 0 {
-				return types.WrapErr(t.problem)
+			t := those.currentCount()
+			if t.count == 0 && t.errorCount > 0 {
+				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count > 0)
 		}),
 		call("@every", types.BoolType, func(all, those *selection) ref.Val {
-			t := those.tally()
-			if t.count+t.wrong == all.tally().count && t.wrong > 0 {
-				return types.WrapErr(t.problem)
+			t := those.currentCount()
+			if t.count+t.errorCount == all.currentCount().count && t.errorCount > 0 {
+				return types.WrapErr(t.lastErr)
 			}
-			return types.Bool(t.count == all.tally().count)
+			return types.Bool(t.count == all.currentCount().count)
 		}),
 	}
 }

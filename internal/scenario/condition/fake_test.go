@@ -13,7 +13,7 @@ import (
 )
 
 // fakeWorld is a static truth.World that changes only when a test modifies it.
-type world struct {
+type fakeWorld struct {
 	changes  truth.Changes
 	objects  map[string][]api.Object
 	machines []truth.Machine
@@ -21,15 +21,15 @@ type world struct {
 	asked    map[string]int
 }
 
-func (w *world) Changes() *truth.Changes { return &w.changes }
-func (w *world) Objects(res *api.Resource) []api.Object {
+func (w *fakeWorld) Changes() *truth.Changes { return &w.changes }
+func (w *fakeWorld) Objects(res *api.Resource) []api.Object {
 	w.asked[res.Plural]++
 	return w.objects[res.Plural]
 }
-func (w *world) Machines() []truth.Machine                                  { return w.machines }
-func (w *world) Etcd() truth.Etcd                                           { return w.etcd }
-func (w *world) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) { return nil, 0, false }
-func (w *world) Inspect(name string) truth.Machine {
+func (w *fakeWorld) Machines() []truth.Machine                                  { return w.machines }
+func (w *fakeWorld) Etcd() truth.Etcd                                           { return w.etcd }
+func (w *fakeWorld) Since(*api.Resource, uint64) ([]truth.Change, uint64, bool) { return nil, 0, false }
+func (w *fakeWorld) Inspect(name string) truth.Machine {
 	for _, m := range w.Machines() {
 		if m.Name == name {
 			return m
@@ -37,13 +37,15 @@ func (w *world) Inspect(name string) truth.Machine {
 	}
 	return truth.Machine{}
 }
-func (w *world) Leaders(string) []string   { return []string{"cp-2"} }
-func (w *world) Holder(string) string      { return "cp-1" }
-func (w *world) Heartbeat(string) sim.Time { return 0 }
+func (w *fakeWorld) Leaders(string) []string   { return []string{"cp-2"} }
+func (w *fakeWorld) Holder(string) string      { return "cp-1" }
+func (w *fakeWorld) Heartbeat(string) sim.Time { return 0 }
 
-func (w *world) APIReady() []truth.Ready { return []truth.Ready{{Machine: "cp-1", Ready: true}} }
+func (w *fakeWorld) APIReady() []truth.APIServerReadiness {
+	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}
+}
 
-func pod(name, node, owner string) *corev1.Pod {
+func newTestPod(name, node, owner string) *corev1.Pod {
 	p := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", Labels: map[string]string{"app": "web"}},
 		Spec:       corev1.PodSpec{NodeName: node, Containers: []corev1.Container{{Name: "c", Image: "nginx"}}},
@@ -57,20 +59,20 @@ func pod(name, node, owner string) *corev1.Pod {
 	return p
 }
 
-func newWorld() *world {
+func newFakeWorld() *fakeWorld {
 	yes, three := true, int32(3)
 	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "web-1", Namespace: "default",
 		OwnerReferences: []metav1.OwnerReference{{Kind: "Deployment", Name: "web", Controller: &yes}}}}
 	web := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"},
 		Spec: appsv1.DeploymentSpec{Replicas: &three}}
-	leaving := pod("web-1-b", "worker-2", "web-1")
+	leaving := newTestPod("web-1-b", "worker-2", "web-1")
 	leaving.DeletionTimestamp = &metav1.Time{Time: time.Date(2026, 1, 1, 0, 1, 0, 0, time.UTC)}
-	pending := pod("lonely", "", "")
+	pending := newTestPod("lonely", "", "")
 	pending.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}, Status: corev1.NodeStatus{
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}}}
-	return &world{asked: map[string]int{}, objects: map[string][]api.Object{
-		"pods":        {pending, pod("web-1-a", "worker-1", "web-1"), leaving},
+	return &fakeWorld{asked: map[string]int{}, objects: map[string][]api.Object{
+		"pods":        {pending, newTestPod("web-1-a", "worker-1", "web-1"), leaving},
 		"replicasets": {set}, "deployments": {web}, "nodes": {node},
 	}, machines: []truth.Machine{{Name: "worker-1", Zone: "a", Up: true, Processes: []string{"kubelet"},
 		Releases:   map[string]string{"kubelet": "v1.36.0"},

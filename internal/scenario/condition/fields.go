@@ -9,7 +9,7 @@ import (
 )
 
 // StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
-type Fields[T any] struct {
+type StructCondition[T any] struct {
 	text     string
 	registry *registry
 	program  cel.Program
@@ -17,13 +17,13 @@ type Fields[T any] struct {
 
 // CompileForStruct type-checks and compiles a condition over the fields of T. On failure it returns nil and the issues
 // found.
-func OverFields[T any](text string) (*Fields[T], []Issue) {
+func CompileForStruct[T any](text string) (*StructCondition[T], []Issue) {
 	r, err := newRegistry()
 	if err != nil {
 		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
 	of := r.structOf(reflect.TypeFor[T]())
-	r.fill(of)
+	r.loadFields(of)
 	options := []cel.EnvOption{cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r), cel.CrossTypeNumericComparisons(true),
 		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateRegexLiterals())}
 	for _, name := range of.names {
@@ -33,27 +33,27 @@ func OverFields[T any](text string) (*Fields[T], []Issue) {
 	if err != nil {
 		panic(err) // cannot fail: the declarations are derived from T
 	}
-	l := &Language{env: env, registry: r, words: append(of.names, general...),
-		hint: "; there are: " + strings.Join(of.names, ", ")}
+	l := &Language{env: env, registry: r, knownNames: append(of.names, standardFunctionNames...),
+		fallbackHint: "; there are: " + strings.Join(of.names, ", ")}
 	ast, issues := l.compile(text)
 	if issues.Err() != nil {
-		return nil, l.translate(text, issues)
+		return nil, l.convertIssues(text, issues)
 	}
-	if issue := noCondition(ast); issue != nil {
+	if issue := checkBoolean(ast); issue != nil {
 		return nil, issue
 	}
-	program, err := l.env.Program(ast, limits(ast.NativeRep())...)
+	program, err := l.env.Program(ast, costLimitOptions(ast.NativeRep())...)
 	if err != nil {
 		return nil, []Issue{{0, err.Error()}}
 	}
-	return &Fields[T]{text, r, program}, nil
+	return &StructCondition[T]{text, r, program}, nil
 }
 
 // String returns the condition's source text.
-func (f *Fields[T]) String() string { return f.text }
+func (f *StructCondition[T]) String() string { return f.text }
 
 // Evaluate evaluates the condition against the fields of value.
-func (f *Fields[T]) Of(value *T) Value {
+func (f *StructCondition[T]) Evaluate(value *T) Result {
 	fields := map[string]any{}
 	of := f.registry.structOf(reflect.TypeFor[T]())
 	for _, name := range of.names {
@@ -61,7 +61,7 @@ func (f *Fields[T]) Of(value *T) Value {
 	}
 	out, _, err := f.program.Eval(fields)
 	if err != nil {
-		return Value{Err: worded(err)}
+		return Result{Err: errorMessage(err)}
 	}
-	return Value{Holds: out == types.True}
+	return Result{Holds: out == types.True}
 }

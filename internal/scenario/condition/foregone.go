@@ -7,19 +7,19 @@ import (
 )
 
 // constantResult detects conditions whose result is fixed because sizes are never negative, such as pods.size() >= 0.
-func foregone(e celast.Expr) (value, known bool) {
+func constantResult(e celast.Expr) (value, known bool) {
 	if e.Kind() != celast.CallKind {
 		return false, false
 	}
 	name, args := e.AsCall().FunctionName(), e.AsCall().Args()
 	switch {
 	case name == operators.LogicalNot:
-		value, known = foregone(args[0])
+		value, known = constantResult(args[0])
 		return !value, known
 	case name == operators.LogicalAnd || name == operators.LogicalOr:
 		decides := name == operators.LogicalOr // the operand value that short-circuits the operator
-		one, known := foregone(args[0])
-		other, also := foregone(args[1])
+		one, known := constantResult(args[0])
+		other, also := constantResult(args[1])
 		if known && one == decides || also && other == decides {
 			return decides, true
 		}
@@ -27,10 +27,10 @@ func foregone(e celast.Expr) (value, known bool) {
 	case len(args) != 2:
 		return false, false
 	}
-	if turned := mirrored[name]; turned != "" && args[0].Kind() == celast.LiteralKind {
+	if turned := swappedOperators[name]; turned != "" && args[0].Kind() == celast.LiteralKind {
 		name, args = turned, []celast.Expr{args[1], args[0]}
 	}
-	limit, ok := number(args[1])
+	limit, ok := intLiteral(args[1])
 	if !ok || !isCount(args[0]) {
 		return false, false
 	}
@@ -46,11 +46,11 @@ func foregone(e celast.Expr) (value, known bool) {
 }
 
 // swappedOperators maps each comparison operator to the one that gives the same result with the operands swapped.
-var mirrored = map[string]string{operators.Less: operators.Greater, operators.Greater: operators.Less,
+var swappedOperators = map[string]string{operators.Less: operators.Greater, operators.Greater: operators.Less,
 	operators.LessEquals: operators.GreaterEquals, operators.GreaterEquals: operators.LessEquals,
 	operators.Equals: operators.Equals, operators.NotEquals: operators.NotEquals}
 
-func number(e celast.Expr) (types.Int, bool) {
+func intLiteral(e celast.Expr) (types.Int, bool) {
 	if e.Kind() != celast.LiteralKind {
 		return 0, false
 	}
@@ -62,7 +62,7 @@ func number(e celast.Expr) (types.Int, bool) {
 // negative.
 func isCount(e celast.Expr) bool {
 	if e.Kind() != celast.CallKind {
-		n, ok := number(e)
+		n, ok := intLiteral(e)
 		return ok && n >= 0
 	}
 	call := e.AsCall()

@@ -36,9 +36,9 @@ type variable struct {
 func (v *variable) isList() bool { return v.plural != "" && !v.byKey }
 
 // allVariables lists every cluster state variable that conditions may use.
-var vocabulary = variables()
+var allVariables = buildVariables()
 
-func variables() []variable {
+func buildVariables() []variable {
 	known := []variable{
 		{name: "pods", input: truth.Pods, typ: reflect.TypeFor[corev1.Pod](), plural: "pods"},
 		{name: "nodes", input: truth.Nodes, typ: reflect.TypeFor[corev1.Node](), byKey: true, plural: "nodes"},
@@ -59,12 +59,12 @@ func variables() []variable {
 		{name: "api", input: truth.APIReadyState, typ: reflect.TypeFor[apiView](), single: true},
 		{name: "traffic", input: truth.Traffic, typ: reflect.TypeFor[TrafficView](), byKey: true},
 	}
-	return append(known, others(known)...)
+	return append(known, otherResourceVariables(known)...)
 }
 
 // otherResourceVariables returns a list variable for every remaining API resource, named by its plural, such as jobs or
 // secrets. Resources without a Go type are omitted.
-func others(known []variable) []variable {
+func otherResourceVariables(known []variable) []variable {
 	var more []variable
 	for _, res := range api.Resources() {
 		shown := slices.ContainsFunc(known, func(v variable) bool { return v.plural == res.Plural })
@@ -95,13 +95,13 @@ const observerName = "@observer"
 
 // Language is the CEL environment in which the conditions of one run are compiled and evaluated.
 type Language struct {
-	env      *cel.Env
-	registry *registry
-	names    Names
-	words    []string // variable and function names, used for "did you mean" suggestions
-	hint     string   // help text appended to an error when no similar name exists
-	alone    *cel.Env // environment for compiling per-object predicates; nil until first needed
-	many     int      // list length at which incremental counting is used
+	env            *cel.Env
+	registry       *registry
+	names          Names
+	knownNames     []string // variable and function names, used for "did you mean" suggestions
+	fallbackHint   string   // help text appended to an error when no similar name exists
+	predicateEnv   *cel.Env // environment for compiling per-object predicates; nil until first needed
+	longListLength int      // list length at which incremental counting is used
 }
 
 // Names lists the machines, nodes and probes that exist in a scenario. Referring to any other name is a compile error.
@@ -114,7 +114,7 @@ type Names struct {
 }
 
 // LeaderElectedComponents returns the names of the components that use leader election.
-func Components() []string { return []string{"kube-controller-manager", "kube-scheduler"} }
+func LeaderElectedComponents() []string { return []string{"kube-controller-manager", "kube-scheduler"} }
 
 // New returns a Language whose conditions may refer to the given names.
 func New(names Names) *Language {
@@ -123,22 +123,22 @@ func New(names Names) *Language {
 		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
 	node := r.structOf(reflect.TypeFor[corev1.Node]())
-	r.fill(node)
+	r.loadFields(node)
 	r.addField(node, &field{name: "ready", compute: func(v reflect.Value) any { return types.String(nodeReady(v)) }},
 		types.StringType)
-	words := slices.Concat([]string{"t"}, functions, general)
+	words := slices.Concat([]string{"t"}, customFunctionNames, standardFunctionNames)
 	options := []cel.EnvOption{cel.EnableMacroCallTracking(), cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r),
 		cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals(), cel.ValidateRegexLiterals()),
 		cel.Variable("t", cel.DurationType), cel.Variable(observerName, r.structOf(reflect.TypeFor[Observer]()).cel)}
-	for _, v := range vocabulary {
+	for _, v := range allVariables {
 		options, words = append(options, cel.Variable(v.name, r.variableType(v))), append(words, v.name)
 	}
 	env, err := cel.NewEnv(append(options, r.functions()...)...)
 	if err != nil {
 		panic(err) // cannot fail: the declarations are constant
 	}
-	return &Language{env: env, registry: r, names: names, words: words, many: manyObjects,
-		hint: "; names: t, nodes, machines, pods, podsOf(...), etcd, leaders(...), holder(...), api.ready, traffic and the " +
+	return &Language{env: env, registry: r, names: names, knownNames: words, longListLength: longListThreshold,
+		fallbackHint: "; names: t, nodes, machines, pods, podsOf(...), etcd, leaders(...), holder(...), api.ready, traffic and the " +
 			"lists of objects; ksim help conditions explains them"}
 }
 
@@ -165,7 +165,7 @@ func nodeReady(v reflect.Value) string {
 
 // noTypeGuards disables CEL's runtime check of a list's element type before each call. The type checker already
 // guarantees it.
-var noGuards = decls.DisableTypeGuards(true)
+var noTypeGuards = decls.DisableTypeGuards(true)
 
 func (r *registry) functions() []cel.EnvOption {
 	podList := r.podList()
@@ -183,7 +183,7 @@ func (r *registry) functions() []cel.EnvOption {
 			),
 			cel.Function(name, cel.Overload(name+"_string", []*cel.Type{observer, cel.StringType}, result,
 				cel.BinaryBinding(func(o, arg ref.Val) ref.Val {
-					return ask(o.(*object).v.Addr().Interface().(*Observer), string(arg.(types.String)))
+					return ask(o.(*structValue).v.Addr().Interface().(*Observer), string(arg.(types.String)))
 				}))),
 		}
 	}
@@ -192,10 +192,10 @@ func (r *registry) functions() []cel.EnvOption {
 	options = append(options, asked("holder", types.StringType, (*Observer).holder)...)
 	options = append(
 		options,
-		cel.Function("on", noGuards, cel.MemberOverload("pods_on", []*cel.Type{podList, cel.StringType}, podList,
+		cel.Function("on", noTypeGuards, cel.MemberOverload("pods_on", []*cel.Type{podList, cel.StringType}, podList,
 			cel.BinaryBinding(func(list, node ref.Val) ref.Val {
 				name := string(node.(types.String))
-				return r.filter(list, ofPod("on "+name, func(p *corev1.Pod) bool { return p.Spec.NodeName == name }))
+				return r.filter(list, podPredicate("on "+name, func(p *corev1.Pod) bool { return p.Spec.NodeName == name }))
 			}))),
 	)
 	filters := []struct {
@@ -208,8 +208,8 @@ func (r *registry) functions() []cel.EnvOption {
 		{"pending", func(p *corev1.Pod) bool { return p.Status.Phase == corev1.PodPending }},
 	}
 	for _, f := range filters {
-		filter := cel.UnaryBinding(func(list ref.Val) ref.Val { return r.filter(list, ofPod(f.name, f.keep)) })
-		options = append(options, cel.Function(f.name, noGuards,
+		filter := cel.UnaryBinding(func(list ref.Val) ref.Val { return r.filter(list, podPredicate(f.name, f.keep)) })
+		options = append(options, cel.Function(f.name, noTypeGuards,
 			cel.MemberOverload("pods_"+f.name, []*cel.Type{podList}, podList, filter)))
 	}
 	return append(options, r.countingFunctions()...)

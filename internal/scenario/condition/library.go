@@ -33,11 +33,11 @@ func (l *Language) compile(text string) (*cel.Ast, *cel.Issues) {
 	if issues.Err() == nil || l.env.HasFunction("quantity") {
 		return ast, issues
 	}
-	env, err := l.env.Extend(slices.Concat([]cel.EnvOption{cel.OptionalTypes()}, textFunctions(), quantityFunctions())...)
+	env, err := l.env.Extend(slices.Concat([]cel.EnvOption{cel.OptionalTypes()}, stringFunctions(), quantityFunctions())...)
 	if err != nil {
 		panic(err) // cannot fail: the declarations are constant
 	}
-	l.env, l.alone = env, nil
+	l.env, l.predicateEnv = env, nil
 	return env.Compile(text)
 }
 
@@ -76,7 +76,7 @@ func (o operands) number(i, otherwise int) int {
 
 // stringMethod declares a CEL method on strings. If optional is true, the method also accepts an extra integer after
 // params.
-func textMethod(name string, params []*cel.Type, optional bool, result *cel.Type,
+func stringMethod(name string, params []*cel.Type, optional bool, result *cel.Type,
 	do func(operands) (any, error)) cel.EnvOption {
 	binding := cel.FunctionBinding(func(args ...ref.Val) ref.Val {
 		var o operands
@@ -103,30 +103,30 @@ func textMethod(name string, params []*cel.Type, optional bool, result *cel.Type
 	return cel.Function(name, overloads...)
 }
 
-func textFunctions() []cel.EnvOption {
+func stringFunctions() []cel.EnvOption {
 	text, number, texts := []*cel.Type{cel.StringType}, []*cel.Type{cel.IntType}, cel.ListType(cel.StringType)
 	return []cel.EnvOption{
-		textMethod("trim", nil, false, cel.StringType,
+		stringMethod("trim", nil, false, cel.StringType,
 			func(o operands) (any, error) { return strings.TrimSpace(o.texts[0]), nil }),
-		textMethod("lowerAscii", nil, false, cel.StringType, shiftLetters('A', 'a')),
-		textMethod("upperAscii", nil, false, cel.StringType, shiftLetters('a', 'A')),
-		textMethod("charAt", number, false, cel.StringType, func(o operands) (any, error) {
+		stringMethod("lowerAscii", nil, false, cel.StringType, shiftLetters('A', 'a')),
+		stringMethod("upperAscii", nil, false, cel.StringType, shiftLetters('a', 'A')),
+		stringMethod("charAt", number, false, cel.StringType, func(o operands) (any, error) {
 			at := o.numbers[0]
 			return substring(o.texts[0], at, min(at+1, len([]rune(o.texts[0]))))
 		}),
-		textMethod("substring", number, true, cel.StringType, func(o operands) (any, error) {
+		stringMethod("substring", number, true, cel.StringType, func(o operands) (any, error) {
 			return substring(o.texts[0], o.numbers[0], o.number(1, len([]rune(o.texts[0]))))
 		}),
-		textMethod("indexOf", text, true, cel.IntType, indexOf),
-		textMethod("lastIndexOf", text, true, cel.IntType, lastIndexOf),
-		textMethod("replace", slices.Concat(text, text), true, cel.StringType, replace),
-		textMethod("split", text, true, texts,
+		stringMethod("indexOf", text, true, cel.IntType, indexOf),
+		stringMethod("lastIndexOf", text, true, cel.IntType, lastIndexOf),
+		stringMethod("replace", slices.Concat(text, text), true, cel.StringType, replace),
+		stringMethod("split", text, true, texts,
 			func(o operands) (any, error) { return strings.SplitN(o.texts[0], o.texts[1], o.number(0, -1)), nil }),
-		textMethod("find", text, false, cel.StringType, func(o operands) (any, error) {
+		stringMethod("find", text, false, cel.StringType, func(o operands) (any, error) {
 			found, err := findAll(o.texts[0], o.texts[1], 1)
 			return strings.Join(found, ""), err
 		}),
-		textMethod("findAll", text, true, texts,
+		stringMethod("findAll", text, true, texts,
 			func(o operands) (any, error) { return findAll(o.texts[0], o.texts[1], o.number(0, -1)) }),
 		cel.Function("join",
 			cel.MemberOverload("texts_join", []*cel.Type{texts}, cel.StringType,
@@ -188,9 +188,9 @@ func lastIndexOf(o operands) (any, error) {
 
 // maxStringBytes limits the length of a string that a library function may produce. A heuristic: no object in etcd is
 // larger.
-const maxText = 3 << 19
+const maxStringBytes = 3 << 19
 
-var errLongText = errors.New("text limit exceeded")
+var errStringTooLong = errors.New("text limit exceeded")
 
 func replace(o operands) (any, error) {
 	text, old, with := o.texts[0], o.texts[1], o.texts[2]
@@ -198,15 +198,15 @@ func replace(o operands) (any, error) {
 	if most := o.number(0, -1); most >= 0 {
 		times = min(times, most)
 	}
-	if len(text)+times*(len(with)-len(old)) > maxText {
-		return nil, errLongText
+	if len(text)+times*(len(with)-len(old)) > maxStringBytes {
+		return nil, errStringTooLong
 	}
 	return strings.Replace(text, old, with, times), nil
 }
 
 func findAll(text, pattern string, most int) ([]string, error) {
 	if len(text)*len(pattern)/bytesPerCost > maxCost { // check the cost up front, because CEL charges it only after the search has finished
-		return nil, errLongText
+		return nil, errStringTooLong
 	}
 	re, err := regexp.Compile(pattern)
 	if err != nil {
@@ -221,13 +221,13 @@ func join(list, separator ref.Val) ref.Val {
 		item := it.Next()
 		text, ok := item.(types.String)
 		if !ok {
-			return types.NewErr("join: %s is not a text", write(item))
+			return types.NewErr("join: %s is not a text", formatValue(item))
 		}
 		if !first {
 			joined.WriteString(string(separator.(types.String)))
 		}
-		if joined.WriteString(string(text)); joined.Len() > maxText {
-			return types.WrapErr(errLongText)
+		if joined.WriteString(string(text)); joined.Len() > maxStringBytes {
+			return types.WrapErr(errStringTooLong)
 		}
 	}
 	return types.String(joined.String())

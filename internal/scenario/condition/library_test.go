@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheFunctionsOfKubernetesRulesCanBeUsed(t *testing.T) {
+func TestKubernetesLibraryFunctions(t *testing.T) {
 	l := New(Names{})
-	o := observe(newWorld(), l)
+	o := newTestObserver(newFakeWorld(), l)
 	_, issues := l.Compile(`pods.size() == 3`)
 	require.Empty(t, issues)
 	assert.False(t, l.env.HasFunction("trim"), "the library is declared only when it is needed")
@@ -35,11 +35,11 @@ func TestTheFunctionsOfKubernetesRulesCanBeUsed(t *testing.T) {
 		c, issues := l.Compile(text)
 		require.Empty(t, issues, text)
 		value, _ := c.Evaluate(o)
-		assert.Equal(t, Value{Holds: true}, value, text)
+		assert.Equal(t, Result{Holds: true}, value, text)
 	}
 }
 
-func TestTheLibraryReportsMistakesAndStaysWithinTheLimits(t *testing.T) {
+func TestLibraryErrorsAndCostLimits(t *testing.T) {
 	const tenfold = `.replace("a", "aaaaaaaaaa")`
 	million := `"a"` + strings.Repeat(tenfold, 6)
 	for text, says := range map[string]string{ // any order: each test case is independent
@@ -49,9 +49,9 @@ func TestTheLibraryReportsMistakesAndStaysWithinTheLimits(t *testing.T) {
 		`quantity("1m").asInteger() == 0`:                                "cannot convert value to integer",
 		`pods[0].spec.?nodename.hasValue()`:                              `did you mean "nodeName"`,
 		`"a".lowerascii() == "a"`:                                        "lowerAscii",
-		million + tenfold + ` == ""`:                                     tooMuchText,
-		million + `.split("", 9).join(` + million + `)==""`:              tooMuchText,
-		million + `.split("", 999).all(c, ` + million + `.trim() != "")`: tooMuchText,
+		million + tenfold + ` == ""`:                                     limitExceededMessage,
+		million + `.split("", 9).join(` + million + `)==""`:              limitExceededMessage,
+		million + `.split("", 999).all(c, ` + million + `.trim() != "")`: limitExceededMessage,
 	} {
 		_, issues := New(Names{}).Compile(text)
 		require.NotEmpty(t, issues, text)

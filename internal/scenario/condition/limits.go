@@ -12,15 +12,15 @@ import (
 // Limits on CEL evaluation, in CEL cost units and retained elements. Heuristics: they allow about half a second per
 // evaluation and about ten seconds per run. For scale, two nested loops over 300 pods cost one million units.
 const (
-	maxCost     = 10_000_000
-	maxElements = 1_000_000
-	maxSpent    = 300_000_000
+	maxCost      = 10_000_000
+	maxElements  = 1_000_000
+	maxTotalCost = 300_000_000
 )
 
 // costLimitOptions returns the program options that bound an expression's running time. Cost tracking is slow, so it is
 // skipped for a single loop, which is linear in its list. It is enabled for multiple loops and for library functions,
 // whose costs can multiply.
-func limits(checked *celast.AST) []cel.ProgramOption {
+func costLimitOptions(checked *celast.AST) []cel.ProgramOption {
 	loops := celast.MatchDescendants(celast.NavigateAST(checked), celast.KindMatcher(celast.ComprehensionKind))
 	calls := celast.MatchDescendants(celast.NavigateAST(checked), func(e celast.NavigableExpr) bool {
 		return e.Kind() == celast.CallKind && slices.Contains(libraryNames, e.AsCall().FunctionName())
@@ -32,14 +32,16 @@ func limits(checked *celast.AST) []cel.ProgramOption {
 }
 
 // isLimitExceeded reports whether err means that an evaluation hit a cost or memory limit.
-func tooMuch(err error) bool { return err != nil && strings.Contains(err.Error(), "limit exceeded") }
+func isLimitExceeded(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "limit exceeded")
+}
 
-const tooMuchText = "it takes too long to evaluate: nested loops, or loops over the results of loops, multiply"
+const limitExceededMessage = "it takes too long to evaluate: nested loops, or loops over the results of loops, multiply"
 
 // errorMessage returns the user-facing message for a CEL evaluation error.
-func worded(err error) string {
-	if tooMuch(err) {
-		return tooMuchText
+func errorMessage(err error) string {
+	if isLimitExceeded(err) {
+		return limitExceededMessage
 	}
 	return err.Error()
 }
@@ -48,10 +50,10 @@ func worded(err error) string {
 // memory limit.
 
 // AggregateSize implements types.AggregateSizeVisitor.
-func (o *object) AggregateSize(types.AggregateSizer) uint32 { return 1 }
+func (o *structValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 
 // AggregateSize implements types.AggregateSizeVisitor.
-func (m *mapping) AggregateSize(types.AggregateSizer) uint32 { return 1 }
+func (m *mapValue) AggregateSize(types.AggregateSizer) uint32 { return 1 }
 
 // AggregateSize implements types.AggregateSizeVisitor.
 func (s *selection) AggregateSize(types.AggregateSizer) uint32 { return 1 }

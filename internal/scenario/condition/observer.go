@@ -25,31 +25,31 @@ type Observer struct {
 
 	language *Language
 	self     ref.Val
-	inputs   map[string]*cached
-	owned    map[string]*ownedPods
+	inputs   map[string]*cachedVariable
+	owned    map[string]*ownerPredicate
 	machines []string // sorted machine names; nil until first needed
 }
 
-type cached struct {
+type cachedVariable struct {
 	variable
 	generation uint64
 	value      ref.Val
 	resource   *api.Resource
-	objects    *objects // set only if the variable is a list of API objects
+	objects    *objectCache // set only if the variable is a list of API objects
 }
 
 // Bind initializes o so that the language's variables refer to its cluster, and returns o.
 func (l *Language) Bind(o *Observer) *Observer {
 	o.language = l
-	o.self = &object{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
-	o.inputs, o.owned = map[string]*cached{}, map[string]*ownedPods{}
-	for _, v := range vocabulary {
-		in := &cached{variable: v}
+	o.self = &structValue{l.registry, l.registry.structOf(reflect.TypeFor[Observer]()), reflect.ValueOf(o).Elem()}
+	o.inputs, o.owned = map[string]*cachedVariable{}, map[string]*ownerPredicate{}
+	for _, v := range allVariables {
+		in := &cachedVariable{variable: v}
 		if v.plural != "" {
 			in.resource = api.ResourceFor(v.plural)
 		}
 		if v.isList() {
-			in.objects = &objects{cached: in, observer: o}
+			in.objects = &objectCache{cachedVariable: in, observer: o}
 		}
 		o.inputs[v.name] = in
 	}
@@ -68,13 +68,13 @@ func (o *Observer) ResolveName(name string) (any, bool) {
 	if in == nil {
 		return nil, false
 	}
-	if now := o.World.Changes().Of[in.input] + 1; in.generation != now {
+	if now := o.World.Changes().ByInput[in.input] + 1; in.generation != now {
 		in.generation, in.value = now, o.read(in)
 	}
 	return in.value, true
 }
 
-func (o *Observer) read(in *cached) ref.Val {
+func (o *Observer) read(in *cachedVariable) ref.Val {
 	r := o.language.registry
 	switch in.input {
 	case truth.Machines:
@@ -92,10 +92,10 @@ func (o *Observer) read(in *cached) ref.Val {
 		return mapOf(r, o.Traffic())
 	}
 	if in.objects != nil {
-		return &selection{from: in.objects}
+		return &selection{source: in.objects}
 	}
 	objects := o.World.Objects(in.resource)
-	m := &mapping{registry: r}
+	m := &mapValue{registry: r}
 	byName := make(map[string]ref.Val, len(objects))
 	for _, obj := range objects {
 		m.keys = append(m.keys, obj.GetName())
@@ -110,9 +110,9 @@ func (o *Observer) read(in *cached) ref.Val {
 }
 
 // hasLongList reports whether any of the named object lists is too long to scan after every change.
-func (o *Observer) isLong(lists []string) bool {
+func (o *Observer) hasLongList(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
-		return len(o.World.Objects(o.inputs[name].resource)) >= o.language.many
+		return len(o.World.Objects(o.inputs[name].resource)) >= o.language.longListLength
 	})
 }
 
@@ -120,14 +120,14 @@ func (o *Observer) isLong(lists []string) bool {
 func (o *Observer) Parent() activation { return nil }
 
 // filter returns the pods in list that satisfy the predicate.
-func (r *registry) filter(list ref.Val, t test) ref.Val {
+func (r *registry) filter(list ref.Val, t predicate) ref.Val {
 	if s, ok := list.(*selection); ok {
 		return s.where(t)
 	}
 	var kept []ref.Val
 	for it := list.(traits.Lister).Iterator(); it.HasNext() == types.True; {
 		item := it.Next()
-		if ok, _ := t.holds(objectOf(item)); ok {
+		if ok, _ := t.matches(objectOf(item)); ok {
 			kept = append(kept, item)
 		}
 	}
@@ -135,8 +135,8 @@ func (r *registry) filter(list ref.Val, t test) ref.Val {
 }
 
 // ownerPredicate is the cached predicate behind podsOf. It stays valid until any ReplicaSet changes.
-type ownedPods struct {
-	test
+type ownerPredicate struct {
+	predicate
 	generation uint64 // the ReplicaSet change counter when the predicate was built, plus 1
 }
 
@@ -144,15 +144,15 @@ type ownedPods struct {
 // references.
 func (o *Observer) podsOf(name string) ref.Val {
 	owned := o.owned[name]
-	if now := o.World.Changes().Of[truth.ReplicaSets] + 1; owned == nil || owned.generation != now {
-		owned = &ownedPods{o.ownedBy(name), now}
+	if now := o.World.Changes().ByInput[truth.ReplicaSets] + 1; owned == nil || owned.generation != now {
+		owned = &ownerPredicate{o.ownedBy(name), now}
 		o.owned[name] = owned
 	}
 	pods, _ := o.ResolveName("pods")
-	return o.language.registry.filter(pods.(ref.Val), owned.test)
+	return o.language.registry.filter(pods.(ref.Val), owned.predicate)
 }
 
-func (o *Observer) ownedBy(workload string) test {
+func (o *Observer) ownedBy(workload string) predicate {
 	namespace, name := splitName(workload)
 	var sets []string // names of the ReplicaSets that the Deployment owns
 	for _, obj := range o.World.Objects(o.inputs["replicasets"].resource) {
@@ -161,7 +161,7 @@ func (o *Observer) ownedBy(workload string) test {
 			sets = append(sets, obj.GetName())
 		}
 	}
-	return ofPod("of "+workload+" "+strings.Join(sets, " "), func(p *corev1.Pod) bool {
+	return podPredicate("of "+workload+" "+strings.Join(sets, " "), func(p *corev1.Pod) bool {
 		owner := metav1.GetControllerOfNoCopy(p)
 		if owner == nil || p.Namespace != namespace {
 			return false

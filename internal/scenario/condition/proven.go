@@ -21,149 +21,149 @@ import (
 
 // heartbeatGracePeriod is how long a node counts as Ready after its kubelet's last heartbeat. It matches the controller
 // manager's --node-monitor-grace-period, which is 50s since v1.32.
-const unheard = 50 * time.Second
+const heartbeatGracePeriod = 50 * time.Second
 
 // heartbeatPollInterval is how often verifiedWorld checks for kubelet heartbeats. A heuristic: infrequent enough that
 // the cost is negligible.
-const listenEvery = time.Second
+const heartbeatPollInterval = time.Second
 
 // verifiedWorld is a truth.World in which node status, pod status and Lease holders are verified against what is really
 // running on the machines.
-type proven struct {
+type verifiedWorld struct {
 	truth.World
-	now     func() sim.Time
-	changes truth.Changes
-	total   uint64 // the underlying World's total change count at the last refresh, plus 1
-	looked  sim.Time
-	heard   map[string]sim.Time // time of the last kubelet heartbeat, by node name
-	silent  []string            // nodes whose last heartbeat is older than the grace period
-	turned  uint64              // number of times that silentNodes has changed
-	running map[container]bool
-	ran     uint64 // the machine change counter when the running map was built, plus 1
-	pods    corrected
-	nodes   corrected
-	slices  corrected
-	born    []*births
+	now               func() sim.Time
+	changes           truth.Changes
+	lastTotal         uint64 // the underlying World's total change count at the last refresh, plus 1
+	lastPoll          sim.Time
+	lastHeartbeat     map[string]sim.Time // time of the last kubelet heartbeat, by node name
+	silentNodes       []string            // nodes whose last heartbeat is older than the grace period
+	silentChanges     uint64              // number of times that silentNodes has changed
+	running           map[containerKey]bool
+	runningGeneration uint64 // the machine change counter when the running map was built, plus 1
+	pods              correctedList
+	nodes             correctedList
+	endpointSlices    correctedList
+	creationTrackers  []*creationTracker
 }
 
-type container struct{ machine, namespace, pod, name string }
+type containerKey struct{ machine, namespace, pod, name string }
 
 // correctedList caches a resource's objects, with those that make false claims replaced by corrected copies.
-type corrected struct {
-	made    uint64 // the resource's change counter when list was built, plus 1
-	list    []api.Object
-	wrong   int  // number of objects that were replaced
-	counted bool // true if some objects were replaced at the last call to Since
+type correctedList struct {
+	generation      uint64 // the resource's change counter when list was built, plus 1
+	list            []api.Object
+	replaced        int  // number of objects that were replaced
+	hadReplacements bool // true if some objects were replaced at the last call to Since
 }
 
 // VerifiedWorld wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep
 // forged API objects from earning points.
-func Proven(w truth.World, k *sim.Kernel) truth.World {
-	return &proven{World: w, now: k.Now, heard: map[string]sim.Time{}, born: newBirths(k)}
+func VerifiedWorld(w truth.World, k *sim.Kernel) truth.World {
+	return &verifiedWorld{World: w, now: k.Now, lastHeartbeat: map[string]sim.Time{}, creationTrackers: newCreationTrackers(k)}
 }
 
 // Changes returns the change counters, extended by indirect dependencies: the verified state of pods and nodes also
 // changes with the machines.
-func (w *proven) Changes() *truth.Changes {
+func (w *verifiedWorld) Changes() *truth.Changes {
 	base := w.World.Changes()
-	if w.total == base.Total+1 {
+	if w.lastTotal == base.Total+1 {
 		return &w.changes
 	}
-	w.total = base.Total + 1
-	for _, b := range w.born {
-		b.look(w.World, w.now())
+	w.lastTotal = base.Total + 1
+	for _, b := range w.creationTrackers {
+		b.update(w.World, w.now())
 	}
-	if now := w.now(); now.Sub(w.looked) >= listenEvery || w.looked == 0 {
-		w.listen(now)
+	if now := w.now(); now.Sub(w.lastPoll) >= heartbeatPollInterval || w.lastPoll == 0 {
+		w.pollHeartbeats(now)
 	}
 	w.changes = *base
-	w.changes.Of[truth.Pods] += base.Of[truth.Machines]
-	w.changes.Of[truth.Nodes] += w.turned
-	w.changes.Of[truth.EndpointSlices] += base.Of[truth.Pods] + base.Of[truth.Machines]
-	w.changes.Of[truth.Leases] += base.Of[truth.LeadersState]
+	w.changes.ByInput[truth.Pods] += base.ByInput[truth.Machines]
+	w.changes.ByInput[truth.Nodes] += w.silentChanges
+	w.changes.ByInput[truth.EndpointSlices] += base.ByInput[truth.Pods] + base.ByInput[truth.Machines]
+	w.changes.ByInput[truth.Leases] += base.ByInput[truth.LeadersState]
 	return &w.changes
 }
 
 // pollHeartbeats updates the list of nodes whose kubelets have stopped sending heartbeats.
-func (w *proven) listen(now sim.Time) {
-	w.looked = now
+func (w *verifiedWorld) pollHeartbeats(now sim.Time) {
+	w.lastPoll = now
 	var silent []string
 	for _, m := range w.World.Machines() {
-		last := max(w.heard[m.Name], w.World.Heartbeat(m.Name))
-		if w.heard[m.Name] = last; last == 0 || now.Sub(last) > unheard {
+		last := max(w.lastHeartbeat[m.Name], w.World.Heartbeat(m.Name))
+		if w.lastHeartbeat[m.Name] = last; last == 0 || now.Sub(last) > heartbeatGracePeriod {
 			silent = append(silent, m.Name)
 		}
 	}
-	if !slices.Equal(silent, w.silent) {
-		w.silent = silent
-		w.turned++
+	if !slices.Equal(silent, w.silentNodes) {
+		w.silentNodes = silent
+		w.silentChanges++
 	}
 }
 
 // Objects returns the objects of a resource, with the status of nodes, pods and endpoints and the creation timestamps
 // corrected.
-func (w *proven) Objects(res *api.Resource) []api.Object {
+func (w *verifiedWorld) Objects(res *api.Resource) []api.Object {
 	switch res {
 	case api.Pods:
-		return w.correct(&w.pods, res, w.Changes().Of[truth.Pods], w.pod)
+		return w.correctedObjects(&w.pods, res, w.Changes().ByInput[truth.Pods], w.verifyPod)
 	case api.Nodes:
-		return w.correct(&w.nodes, res, w.Changes().Of[truth.Nodes], w.node)
+		return w.correctedObjects(&w.nodes, res, w.Changes().ByInput[truth.Nodes], w.verifyNode)
 	case api.EndpointSlices:
 		var ready map[string]bool
-		return w.correct(&w.slices, res, w.Changes().Of[truth.EndpointSlices], func(slice api.Object) api.Object {
+		return w.correctedObjects(&w.endpointSlices, res, w.Changes().ByInput[truth.EndpointSlices], func(slice api.Object) api.Object {
 			if ready == nil {
-				ready = w.answering()
+				ready = w.readyPodIPs()
 			}
-			return endpoints(slice.(*discoveryv1.EndpointSlice), ready)
+			return verifyEndpoints(slice.(*discoveryv1.EndpointSlice), ready)
 		})
 	}
-	if b := w.births(res); b != nil {
-		return w.correct(&b.shown, res, w.Changes().Of[b.input], b.date)
+	if b := w.trackerFor(res); b != nil {
+		return w.correctedObjects(&b.corrected, res, w.Changes().ByInput[b.input], b.verifyCreationTime)
 	}
 	return w.World.Objects(res)
 }
 
-func (w *proven) births(res *api.Resource) *births {
-	if i := slices.IndexFunc(w.born, func(b *births) bool { return b.resource == res }); i >= 0 {
-		return w.born[i]
+func (w *verifiedWorld) trackerFor(res *api.Resource) *creationTracker {
+	if i := slices.IndexFunc(w.creationTrackers, func(b *creationTracker) bool { return b.resource == res }); i >= 0 {
+		return w.creationTrackers[i]
 	}
 	return nil
 }
 
-func (w *proven) correct(c *corrected, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
-	if c.made == now+1 {
+func (w *verifiedWorld) correctedObjects(c *correctedList, res *api.Resource, now uint64, fix func(api.Object) api.Object) []api.Object {
+	if c.generation == now+1 {
 		return c.list
 	}
-	c.made, c.list, c.wrong = now+1, w.World.Objects(res), 0
+	c.generation, c.list, c.replaced = now+1, w.World.Objects(res), 0
 	for i, object := range c.list {
 		better := fix(object)
 		if better == object {
 			continue
 		}
-		if c.wrong == 0 {
+		if c.replaced == 0 {
 			c.list = slices.Clone(c.list)
 		}
 		c.list[i] = better
-		c.wrong++
+		c.replaced++
 	}
 	return c.list
 }
 
 // Since returns the changes to a resource since a position. While any of its objects are being corrected, the changes
 // are reported as unknown.
-func (w *proven) Since(res *api.Resource, position uint64) (changes []truth.Change, now uint64, known bool) {
+func (w *verifiedWorld) Since(res *api.Resource, position uint64) (changes []truth.Change, now uint64, known bool) {
 	changes, now, known = w.World.Since(res, position)
-	c := map[*api.Resource]*corrected{api.Pods: &w.pods, api.Nodes: &w.nodes,
-		api.EndpointSlices: &w.slices}[res]
-	if b := w.births(res); b != nil {
-		c = &b.shown
+	c := map[*api.Resource]*correctedList{api.Pods: &w.pods, api.Nodes: &w.nodes,
+		api.EndpointSlices: &w.endpointSlices}[res]
+	if b := w.trackerFor(res); b != nil {
+		c = &b.corrected
 	}
 	if c == nil {
 		return changes, now, known
 	}
 	w.Objects(res)
-	before := c.counted
-	if c.counted = c.wrong > 0; c.counted || before {
+	before := c.hadReplacements
+	if c.hadReplacements = c.replaced > 0; c.hadReplacements || before {
 		return nil, now, false
 	}
 	return changes, now, known
@@ -171,7 +171,7 @@ func (w *proven) Since(res *api.Resource, position uint64) (changes []truth.Chan
 
 // Holder returns the machine named in a component's leader election lock, but only if the component on that machine
 // also considers itself the leader.
-func (w *proven) Holder(component string) string {
+func (w *verifiedWorld) Holder(component string) string {
 	if machine := w.World.Holder(component); slices.Contains(w.World.Leaders(component), machine) {
 		return machine
 	}
@@ -179,9 +179,9 @@ func (w *proven) Holder(component string) string {
 }
 
 // verifyNode returns the node with its Ready condition set to Unknown if no kubelet is sending heartbeats for it.
-func (w *proven) node(object api.Object) api.Object {
+func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
 	node := object.(*corev1.Node)
-	if !slices.Contains(w.silent, node.Name) && w.has(node.Name) {
+	if !slices.Contains(w.silentNodes, node.Name) && w.hasMachine(node.Name) {
 		return object
 	}
 	for i := range node.Status.Conditions {
@@ -195,20 +195,20 @@ func (w *proven) node(object api.Object) api.Object {
 	return object
 }
 
-func (w *proven) has(machine string) bool {
+func (w *verifiedWorld) hasMachine(machine string) bool {
 	return slices.ContainsFunc(w.World.Machines(), func(m truth.Machine) bool { return m.Name == machine })
 }
 
 // verifyPod returns the pod with its status corrected to match its containers. It is Running only if some container
 // runs, and Ready only if all do.
-func (w *proven) pod(object api.Object) api.Object {
+func (w *verifiedWorld) verifyPod(object api.Object) api.Object {
 	pod := object.(*corev1.Pod)
 	if pod.Status.Phase != corev1.PodRunning && !podReady(pod) {
 		return object
 	}
 	running := 0
 	for i := range pod.Spec.Containers {
-		if w.runs(container{pod.Spec.NodeName, pod.Namespace, pod.Name, pod.Spec.Containers[i].Name}) {
+		if w.isRunning(containerKey{pod.Spec.NodeName, pod.Namespace, pod.Name, pod.Spec.Containers[i].Name}) {
 			running++
 		}
 	}
@@ -228,7 +228,7 @@ func (w *proven) pod(object api.Object) api.Object {
 }
 
 // readyPodIPs returns the IP addresses of the pods that are verified to be running and ready.
-func (w *proven) answering() map[string]bool {
+func (w *verifiedWorld) readyPodIPs() map[string]bool {
 	ready := map[string]bool{}
 	for _, object := range w.Objects(api.Pods) {
 		if pod := object.(*corev1.Pod); podReady(pod) {
@@ -240,7 +240,7 @@ func (w *proven) answering() map[string]bool {
 
 // verifyEndpoints returns the EndpointSlice without endpoints that are not ready pods. The slice of the "kubernetes"
 // Service is exempt, because its endpoints are API servers.
-func endpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
+func verifyEndpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Object {
 	idle := func(e discoveryv1.Endpoint) bool {
 		return !slices.ContainsFunc(e.Addresses, func(address string) bool { return ready[address] })
 	}
@@ -254,16 +254,16 @@ func endpoints(slice *discoveryv1.EndpointSlice, ready map[string]bool) api.Obje
 }
 
 // isRunning reports whether a container is really running on its machine.
-func (w *proven) runs(c container) bool {
-	if now := w.World.Changes().Of[truth.Machines] + 1; w.ran != now {
-		w.ran, w.running = now, map[container]bool{}
+func (w *verifiedWorld) isRunning(c containerKey) bool {
+	if now := w.World.Changes().ByInput[truth.Machines] + 1; w.runningGeneration != now {
+		w.runningGeneration, w.running = now, map[containerKey]bool{}
 		for _, m := range w.World.Machines() {
 			if !m.Up {
 				continue
 			}
 			for _, c := range w.World.Inspect(m.Name).Containers {
 				if c.Running {
-					w.running[container{m.Name, c.Namespace, c.Pod, c.Name}] = true
+					w.running[containerKey{m.Name, c.Namespace, c.Pod, c.Name}] = true
 				}
 			}
 		}
@@ -277,33 +277,33 @@ func (w *proven) runs(c container) bool {
 
 // creationTrackedResources returns the resources whose creation times are verified: those that users create and drills
 // check.
-func dated() [4]*api.Resource {
+func creationTrackedResources() [4]*api.Resource {
 	return [...]*api.Resource{api.ConfigMaps, api.Deployments, api.StatefulSets, api.Services}
 }
 
 // creationTracker records when each object of one resource was first seen.
-type births struct {
-	kernel   *sim.Kernel
-	resource *api.Resource
-	input    truth.Input
-	changes  uint64 // the resource's change counter at the last update, plus 1
-	position uint64
-	first    map[types.UID]sim.Time
-	shown    corrected
+type creationTracker struct {
+	kernel    *sim.Kernel
+	resource  *api.Resource
+	input     truth.Input
+	changes   uint64 // the resource's change counter at the last update, plus 1
+	position  uint64
+	firstSeen map[types.UID]sim.Time
+	corrected correctedList
 }
 
-func newBirths(k *sim.Kernel) []*births {
-	var all []*births
-	for _, res := range dated() {
-		all = append(all, &births{kernel: k, resource: res,
-			input: truth.InputOf(res.Plural), first: map[types.UID]sim.Time{}})
+func newCreationTrackers(k *sim.Kernel) []*creationTracker {
+	var all []*creationTracker
+	for _, res := range creationTrackedResources() {
+		all = append(all, &creationTracker{kernel: k, resource: res,
+			input: truth.InputOf(res.Plural), firstSeen: map[types.UID]sim.Time{}})
 	}
 	return all
 }
 
 // update records the first-seen time of objects that have appeared since the last call.
-func (b *births) look(w truth.World, now sim.Time) {
-	count := w.Changes().Of[b.input] + 1
+func (b *creationTracker) update(w truth.World, now sim.Time) {
+	count := w.Changes().ByInput[b.input] + 1
 	if count == b.changes {
 		return
 	}
@@ -312,26 +312,26 @@ func (b *births) look(w truth.World, now sim.Time) {
 	b.position = position
 	if !known {
 		for _, object := range w.Objects(b.resource) {
-			b.note(object, now)
+			b.record(object, now)
 		}
 	}
 	for _, change := range changes {
-		if change.Is != nil {
-			b.note(change.Is, now)
+		if change.New != nil {
+			b.record(change.New, now)
 		}
 	}
 }
 
-func (b *births) note(object api.Object, now sim.Time) {
-	if _, known := b.first[object.GetUID()]; !known {
-		b.first[object.GetUID()] = now
+func (b *creationTracker) record(object api.Object, now sim.Time) {
+	if _, known := b.firstSeen[object.GetUID()]; !known {
+		b.firstSeen[object.GetUID()] = now
 	}
 }
 
 // verifyCreationTime returns the object with its creationTimestamp set to its first-seen time, if it claims to be older
 // than that.
-func (b *births) date(object api.Object) api.Object {
-	first := metav1.NewTime(b.kernel.Wall(b.first[object.GetUID()])).Rfc3339Copy()
+func (b *creationTracker) verifyCreationTime(object api.Object) api.Object {
+	first := metav1.NewTime(b.kernel.Wall(b.firstSeen[object.GetUID()])).Rfc3339Copy()
 	if claimed := object.GetCreationTimestamp(); !claimed.Before(&first) {
 		return object
 	}
@@ -345,7 +345,7 @@ func (b *births) date(object api.Object) api.Object {
 
 // unverifiedFields returns the status and Lease fields that an expression reads, or nil if the expression also reads
 // state that the machines confirm.
-func believes(e celast.Expr, inputs []truth.Input) []string {
+func unverifiedFields(e celast.Expr, inputs []truth.Input) []string {
 	for _, input := range inputs {
 		if input >= truth.Machines {
 			return nil

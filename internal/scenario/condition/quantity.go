@@ -13,42 +13,42 @@ import (
 
 // celQuantityType is the CEL type that quantity("1Gi") returns. Quantities inside API objects are strings, as in
 // Kubernetes validation rules.
-var amountType = types.NewOpaqueType("kubernetes.Quantity")
+var celQuantityType = types.NewOpaqueType("kubernetes.Quantity")
 
 // quantityValue wraps a resource.Quantity as a CEL value.
-type amount struct{ q resource.Quantity }
+type quantityValue struct{ q resource.Quantity }
 
 // hugeExponent matches exponents so large that comparing or adding the quantity would exhaust memory.
-var enormous = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
+var hugeExponent = regexp.MustCompile(`[eE][-+]?[0-9]{4}`)
 
-func parseAmount(text ref.Val) ref.Val {
+func parseQuantity(text ref.Val) ref.Val {
 	written := string(text.(types.String))
-	if len(written) >= 1000 || enormous.MatchString(written) {
+	if len(written) >= 1000 || hugeExponent.MatchString(written) {
 		return types.WrapErr(resource.ErrNumeric)
 	}
 	q, err := resource.ParseQuantity(written)
 	if err != nil {
 		return types.WrapErr(err)
 	}
-	return amount{q}
+	return quantityValue{q}
 }
 
 func quantityFunctions() []cel.EnvOption {
 	text := []*cel.Type{cel.StringType}
 	ask := func(name string, result *cel.Type, of func(*resource.Quantity) ref.Val) cel.EnvOption {
-		return cel.Function(name, cel.MemberOverload("quantity_"+name, []*cel.Type{amountType}, result,
-			cel.UnaryBinding(func(a ref.Val) ref.Val { return of(copyOf(a)) })))
+		return cel.Function(name, cel.MemberOverload("quantity_"+name, []*cel.Type{celQuantityType}, result,
+			cel.UnaryBinding(func(a ref.Val) ref.Val { return of(toQuantity(a)) })))
 	}
 	with := func(name string, other, result *cel.Type, of func(a, b *resource.Quantity) ref.Val) cel.EnvOption {
-		return cel.Function(name, cel.MemberOverload("quantity_"+name+"_"+other.String(), []*cel.Type{amountType, other},
-			result, cel.BinaryBinding(func(a, b ref.Val) ref.Val { return of(copyOf(a), copyOf(b)) })))
+		return cel.Function(name, cel.MemberOverload("quantity_"+name+"_"+other.String(), []*cel.Type{celQuantityType, other},
+			result, cel.BinaryBinding(func(a, b ref.Val) ref.Val { return of(toQuantity(a), toQuantity(b)) })))
 	}
-	add := func(a, b *resource.Quantity) ref.Val { a.Add(*b); return amount{*a} }
-	sub := func(a, b *resource.Quantity) ref.Val { a.Sub(*b); return amount{*a} }
+	add := func(a, b *resource.Quantity) ref.Val { a.Add(*b); return quantityValue{*a} }
+	sub := func(a, b *resource.Quantity) ref.Val { a.Sub(*b); return quantityValue{*a} }
 	return []cel.EnvOption{
-		cel.Function("quantity", cel.Overload("quantity_of_text", text, amountType, cel.UnaryBinding(parseAmount))),
+		cel.Function("quantity", cel.Overload("quantity_of_text", text, celQuantityType, cel.UnaryBinding(parseQuantity))),
 		cel.Function("isQuantity", cel.Overload("is_quantity", text, cel.BoolType,
-			cel.UnaryBinding(func(text ref.Val) ref.Val { return types.Bool(!types.IsError(parseAmount(text))) }))),
+			cel.UnaryBinding(func(text ref.Val) ref.Val { return types.Bool(!types.IsError(parseQuantity(text))) }))),
 		ask("sign", cel.IntType, func(q *resource.Quantity) ref.Val { return types.Int(q.Sign()) }),
 		ask("isInteger", cel.BoolType, func(q *resource.Quantity) ref.Val {
 			_, whole := q.AsInt64()
@@ -62,46 +62,46 @@ func quantityFunctions() []cel.EnvOption {
 		}),
 		ask("asApproximateFloat", cel.DoubleType,
 			func(q *resource.Quantity) ref.Val { return types.Double(q.AsApproximateFloat64()) }),
-		with("compareTo", amountType, cel.IntType, func(a, b *resource.Quantity) ref.Val { return types.Int(a.Cmp(*b)) }),
-		with("isGreaterThan", amountType, cel.BoolType,
+		with("compareTo", celQuantityType, cel.IntType, func(a, b *resource.Quantity) ref.Val { return types.Int(a.Cmp(*b)) }),
+		with("isGreaterThan", celQuantityType, cel.BoolType,
 			func(a, b *resource.Quantity) ref.Val { return types.Bool(a.Cmp(*b) > 0) }),
-		with("isLessThan", amountType, cel.BoolType,
+		with("isLessThan", celQuantityType, cel.BoolType,
 			func(a, b *resource.Quantity) ref.Val { return types.Bool(a.Cmp(*b) < 0) }),
-		with("add", amountType, amountType, add), with("add", cel.IntType, amountType, add),
-		with("sub", amountType, amountType, sub), with("sub", cel.IntType, amountType, sub),
+		with("add", celQuantityType, celQuantityType, add), with("add", cel.IntType, celQuantityType, add),
+		with("sub", celQuantityType, celQuantityType, sub), with("sub", cel.IntType, celQuantityType, sub),
 	}
 }
 
 // toQuantity converts a CEL quantity or integer to a new resource.Quantity that the caller may modify.
-func copyOf(v ref.Val) *resource.Quantity {
+func toQuantity(v ref.Val) *resource.Quantity {
 	if n, ok := v.(types.Int); ok {
 		return resource.NewQuantity(int64(n), resource.DecimalExponent)
 	}
-	q := v.(amount).q.DeepCopy()
+	q := v.(quantityValue).q.DeepCopy()
 	return &q
 }
 
 // ConvertToNative implements ref.Val.
-func (a amount) ConvertToNative(t reflect.Type) (any, error) {
+func (a quantityValue) ConvertToNative(t reflect.Type) (any, error) {
 	return nil, fmt.Errorf("a quantity cannot be converted to %s", t)
 }
 
 // ConvertToType implements ref.Val.
-func (a amount) ConvertToType(t ref.Type) ref.Val {
+func (a quantityValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.TypeType {
-		return amountType
+		return celQuantityType
 	}
 	return types.NewErr("a quantity cannot be converted to %s", t.TypeName())
 }
 
 // Equal implements ref.Val.
-func (a amount) Equal(other ref.Val) ref.Val {
-	that, ok := other.(amount)
+func (a quantityValue) Equal(other ref.Val) ref.Val {
+	that, ok := other.(quantityValue)
 	return types.Bool(ok && a.q.Cmp(that.q) == 0)
 }
 
 // Type implements ref.Val.
-func (a amount) Type() ref.Type { return amountType }
+func (a quantityValue) Type() ref.Type { return celQuantityType }
 
 // Value implements ref.Val.
-func (a amount) Value() any { return a.q }
+func (a quantityValue) Value() any { return a.q }

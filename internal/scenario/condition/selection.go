@@ -12,36 +12,36 @@ import (
 )
 
 // predicate is a boolean function of a single API object. It must not depend on any other state.
-type test struct {
-	name  string // identifies the predicate; predicates with the same name are interchangeable
-	holds func(api.Object) (bool, error)
+type predicate struct {
+	name    string // identifies the predicate; predicates with the same name are interchangeable
+	matches func(api.Object) (bool, error)
 }
 
 // podPredicate returns a predicate over pods that never returns an error.
-func ofPod(name string, holds func(*corev1.Pod) bool) test {
-	return test{name, func(obj api.Object) (bool, error) { return holds(obj.(*corev1.Pod)), nil }}
+func podPredicate(name string, holds func(*corev1.Pod) bool) predicate {
+	return predicate{name, func(obj api.Object) (bool, error) { return holds(obj.(*corev1.Pod)), nil }}
 }
 
 // selection is a lazy CEL list of the objects of one resource that satisfy all its predicates, in etcd key order. Most
 // conditions need only its size, after each of perhaps 100,000 pod changes in a large cluster, so the size is
 // maintained incrementally. The list itself is built only for other operations.
 type selection struct {
-	from  *objects
-	name  string // the concatenated names of all predicates
-	tests []test
-	list  traits.Lister // the materialized list; nil until first needed
+	source     *objectCache
+	name       string // the concatenated names of all predicates
+	predicates []predicate
+	list       traits.Lister // the materialized list; nil until first needed
 }
 
 var _ traits.Lister = (*selection)(nil)
 
 // where returns a new selection that is further filtered by the given predicate.
-func (s *selection) where(t test) *selection {
-	return &selection{from: s.from, name: s.name + "\n" + t.name, tests: append(s.tests[:len(s.tests):len(s.tests)], t)}
+func (s *selection) where(t predicate) *selection {
+	return &selection{source: s.source, name: s.name + "\n" + t.name, predicates: append(s.predicates[:len(s.predicates):len(s.predicates)], t)}
 }
 
-func (s *selection) holds(obj api.Object) (bool, error) {
-	for i := range s.tests {
-		if ok, err := s.tests[i].holds(obj); !ok || err != nil {
+func (s *selection) matches(obj api.Object) (bool, error) {
+	for i := range s.predicates {
+		if ok, err := s.predicates[i].matches(obj); !ok || err != nil {
 			return false, err
 		}
 	}
@@ -49,117 +49,119 @@ func (s *selection) holds(obj api.Object) (bool, error) {
 }
 
 // materialize builds and caches the list of matching objects.
-func (s *selection) all() traits.Lister {
+func (s *selection) materialize() traits.Lister {
 	if s.list != nil {
 		return s.list
 	}
 	var kept []ref.Val
-	for _, item := range s.from.all() {
-		if ok, _ := s.holds(objectOf(item)); ok {
+	for _, item := range s.source.all() {
+		if ok, _ := s.matches(objectOf(item)); ok {
 			kept = append(kept, item)
 		}
 	}
-	s.list = types.NewRefValList(s.from.observer.language.registry, kept)
+	s.list = types.NewRefValList(s.source.observer.language.registry, kept)
 	return s.list
 }
 
-func objectOf(item ref.Val) api.Object { return item.(*object).v.Addr().Interface().(api.Object) }
+func objectOf(item ref.Val) api.Object { return item.(*structValue).v.Addr().Interface().(api.Object) }
 
 // Size implements traits.Sizer.
-func (s *selection) Size() ref.Val { return types.Int(s.tally().count) }
+func (s *selection) Size() ref.Val { return types.Int(s.currentCount().count) }
 
 // Add implements traits.Adder.
-func (s *selection) Add(other ref.Val) ref.Val { return s.all().Add(other) }
+func (s *selection) Add(other ref.Val) ref.Val { return s.materialize().Add(other) }
 
 // Contains implements traits.Container.
-func (s *selection) Contains(item ref.Val) ref.Val { return s.all().Contains(item) }
+func (s *selection) Contains(item ref.Val) ref.Val { return s.materialize().Contains(item) }
 
 // Get implements traits.Indexer.
-func (s *selection) Get(index ref.Val) ref.Val { return s.all().Get(index) }
+func (s *selection) Get(index ref.Val) ref.Val { return s.materialize().Get(index) }
 
 // Iterator implements traits.Iterable.
-func (s *selection) Iterator() traits.Iterator { return s.all().Iterator() }
+func (s *selection) Iterator() traits.Iterator { return s.materialize().Iterator() }
 
 // ConvertToNative implements ref.Val.
-func (s *selection) ConvertToNative(t reflect.Type) (any, error) { return s.all().ConvertToNative(t) }
+func (s *selection) ConvertToNative(t reflect.Type) (any, error) {
+	return s.materialize().ConvertToNative(t)
+}
 
 // ConvertToType implements ref.Val.
-func (s *selection) ConvertToType(t ref.Type) ref.Val { return s.all().ConvertToType(t) }
+func (s *selection) ConvertToType(t ref.Type) ref.Val { return s.materialize().ConvertToType(t) }
 
 // Equal implements ref.Val.
-func (s *selection) Equal(other ref.Val) ref.Val { return s.all().Equal(other) }
+func (s *selection) Equal(other ref.Val) ref.Val { return s.materialize().Equal(other) }
 
 // Type implements ref.Val.
 func (s *selection) Type() ref.Type { return types.ListType }
 
 // Value implements ref.Val.
-func (s *selection) Value() any { return s.all().Value() }
+func (s *selection) Value() any { return s.materialize().Value() }
 
 // selectionCount is the incrementally maintained size of a selection.
-type tally struct {
-	selection *selection
-	count     int
-	wrong     int   // number of objects for which a predicate returned an error
-	problem   error // the most recent predicate error
+type selectionCount struct {
+	selection  *selection
+	count      int
+	errorCount int   // number of objects for which a predicate returned an error
+	lastErr    error // the most recent predicate error
 }
 
 // adjust updates the count for an object that was added (by is 1) or removed (by is -1).
-func (t *tally) note(obj api.Object, by int) {
+func (t *selectionCount) adjust(obj api.Object, by int) {
 	if obj == nil {
 		return
 	}
-	switch ok, err := t.selection.holds(obj); {
+	switch ok, err := t.selection.matches(obj); {
 	case err != nil:
-		t.wrong, t.problem = t.wrong+by, err
+		t.errorCount, t.lastErr = t.errorCount+by, err
 	case ok:
 		t.count += by
 	}
 }
 
 // objectCache holds an Observer's CEL values and selection counts for the objects of one resource.
-type objects struct {
-	*cached
-	observer *Observer
-	tallies  map[string]*tally // the count of each selection, keyed by selection name
-	position uint64            // position in the change history up to which the counts are current
-	values   []ref.Val         // the CEL value of every object
-	spare    []ref.Val         // backing array of the previous values, kept for reuse
-	made     uint64            // the resource's change counter when values was built, plus 1
+type objectCache struct {
+	*cachedVariable
+	observer         *Observer
+	counts           map[string]*selectionCount // the count of each selection, keyed by selection name
+	position         uint64                     // position in the change history up to which the counts are current
+	values           []ref.Val                  // the CEL value of every object
+	spare            []ref.Val                  // backing array of the previous values, kept for reuse
+	valuesGeneration uint64                     // the resource's change counter when values was built, plus 1
 }
 
 // currentCount applies any pending changes and returns the selection's up-to-date count.
-func (s *selection) tally() *tally {
-	from := s.from
+func (s *selection) currentCount() *selectionCount {
+	from := s.source
 	world := from.observer.World
 	changes, now, known := world.Since(from.resource, from.position)
 	if from.position = now; !known {
-		from.tallies = map[string]*tally{}
+		from.counts = map[string]*selectionCount{}
 	}
 	for _, c := range changes {
-		for _, t := range from.tallies { // any order: each count is updated independently
-			t.note(c.Was, -1)
-			t.note(c.Is, 1)
+		for _, t := range from.counts { // any order: each count is updated independently
+			t.adjust(c.Old, -1)
+			t.adjust(c.New, 1)
 		}
 	}
-	t := from.tallies[s.name]
+	t := from.counts[s.name]
 	if t == nil {
-		t = &tally{selection: s}
+		t = &selectionCount{selection: s}
 		for _, obj := range world.Objects(from.resource) {
-			t.note(obj, 1)
+			t.adjust(obj, 1)
 		}
-		from.tallies[s.name] = t
+		from.counts[s.name] = t
 	}
 	return t
 }
 
 // all returns every object as a CEL value. The result is valid until the next change. Values of unchanged objects are
 // reused.
-func (o *objects) all() []ref.Val {
-	now := o.observer.World.Changes().Of[o.input] + 1
-	if o.made == now {
+func (o *objectCache) all() []ref.Val {
+	now := o.observer.World.Changes().ByInput[o.input] + 1
+	if o.valuesGeneration == now {
 		return o.values
 	}
-	o.made = now
+	o.valuesGeneration = now
 	before, lag := o.values, 0
 	o.values, o.spare = o.spare[:0], o.values
 	for _, obj := range o.observer.World.Objects(o.resource) {

@@ -17,21 +17,21 @@ import (
 )
 
 // changeTrackingWorld is a fake world that reports its pod changes through Since, as a running cluster does.
-type telling struct {
-	*world
-	told []truth.Change
+type changeTrackingWorld struct {
+	*fakeWorld
+	history []truth.Change
 }
 
-func (w *telling) Since(res *api.Resource, position uint64) ([]truth.Change, uint64, bool) {
-	now := uint64(len(w.told)) + 1
+func (w *changeTrackingWorld) Since(res *api.Resource, position uint64) ([]truth.Change, uint64, bool) {
+	now := uint64(len(w.history)) + 1
 	if res.Plural != "pods" || position == 0 {
 		return nil, now, false
 	}
-	return w.told[position-1:], now, true
+	return w.history[position-1:], now, true
 }
 
 // changeRandomPod creates, updates or deletes a random pod.
-func (w *telling) change(random *rand.Rand) {
+func (w *changeTrackingWorld) changeRandomPod(random *rand.Rand) {
 	pods := w.objects["pods"]
 	name := fmt.Sprintf("web-1-%02d", random.IntN(30))
 	at, there := slices.BinarySearchFunc(pods, name, func(obj api.Object, name string) int {
@@ -39,7 +39,7 @@ func (w *telling) change(random *rand.Rand) {
 	})
 	var now *corev1.Pod
 	if random.IntN(4) > 0 {
-		now = pod(name, fmt.Sprintf("worker-%d", random.IntN(3)), []string{"web-1", "web-2", ""}[random.IntN(3)])
+		now = newTestPod(name, fmt.Sprintf("worker-%d", random.IntN(3)), []string{"web-1", "web-2", ""}[random.IntN(3)])
 		now.Status.Phase = []corev1.PodPhase{corev1.PodRunning, corev1.PodPending}[random.IntN(2)]
 		if random.IntN(3) == 0 {
 			now.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)}
@@ -47,13 +47,13 @@ func (w *telling) change(random *rand.Rand) {
 	}
 	switch {
 	case there && now != nil:
-		w.told = append(w.told, truth.Change{Was: pods[at], Is: now})
+		w.history = append(w.history, truth.Change{Old: pods[at], New: now})
 		w.objects["pods"][at] = now
 	case there:
-		w.told = append(w.told, truth.Change{Was: pods[at]})
+		w.history = append(w.history, truth.Change{Old: pods[at]})
 		w.objects["pods"] = slices.Delete(pods, at, at+1)
 	case now != nil:
-		w.told = append(w.told, truth.Change{Is: now})
+		w.history = append(w.history, truth.Change{New: now})
 		w.objects["pods"] = slices.Insert(pods, at, api.Object(now))
 	}
 	w.changes.Touch(truth.Pods)
@@ -72,10 +72,10 @@ func cmpText(a, b string) int {
 // After every change, incremental counting must give the same result as evaluating from scratch.
 func TestPodsAreCountedAsTheyChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	w := &telling{world: newWorld()}
+	w := &changeTrackingWorld{fakeWorld: newFakeWorld()}
 	w.objects["pods"] = nil
 	l, plain := New(Names{}), New(Names{})
-	l.many = 0
+	l.longListLength = 0
 	follows := l.Bind(&Observer{World: w})
 	var conditions, anew []*Condition
 	for _, text := range []string{
@@ -95,12 +95,12 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 		anew = append(anew, c)
 	}
 	for range 300 {
-		w.change(random)
+		w.changeRandomPod(random)
 		for i, c := range conditions {
 			value, _ := c.Evaluate(follows)
-			want, _ := anew[i].Evaluate(plain.Bind(&Observer{World: w.world}))
+			want, _ := anew[i].Evaluate(plain.Bind(&Observer{World: w.fakeWorld}))
 			require.Equal(t, want, value, c.Text)
 		}
 	}
-	assert.Greater(t, len(w.told), 200)
+	assert.Greater(t, len(w.history), 200)
 }

@@ -18,10 +18,10 @@ import (
 // converting them.
 type registry struct {
 	*types.Registry
-	structs map[string]*structType
-	byType  map[reflect.Type]*structType
-	tests   map[string]test        // predicates compiled from list macros, keyed by their source text
-	missed  map[string]*structType // maps each unknown field name to the struct in which it was looked up, for error hints
+	structs       map[string]*structType
+	byType        map[reflect.Type]*structType
+	predicates    map[string]predicate   // predicates compiled from list macros, keyed by their source text
+	unknownFields map[string]*structType // maps each unknown field name to the struct in which it was looked up, for error hints
 }
 
 // structType is the CEL view of a Go struct type.
@@ -58,7 +58,7 @@ func newRegistry() (*registry, error) {
 		return nil, err
 	}
 	return &registry{Registry: base, structs: map[string]*structType{}, byType: map[reflect.Type]*structType{},
-		tests: map[string]test{}, missed: map[string]*structType{}}, nil
+		predicates: map[string]predicate{}, unknownFields: map[string]*structType{}}, nil
 }
 
 // structOf returns the CEL type of a Go struct, registering it on first use.
@@ -77,7 +77,7 @@ func (r *registry) structOf(t reflect.Type) *structType {
 }
 
 // loadFields builds the field table of a struct type on first use.
-func (r *registry) fill(s *structType) {
+func (r *registry) loadFields(s *structType) {
 	if s.filled {
 		return
 	}
@@ -119,7 +119,7 @@ func (r *registry) addField(s *structType, f *field, t *types.Type) {
 
 // get reads a struct field. It returns a "no such key" error for a field that JSON encoding would omit.
 func (r *registry) get(target any, f *field) (any, error) {
-	obj, ok := target.(*object)
+	obj, ok := target.(*structValue)
 	if !ok {
 		return nil, fmt.Errorf("no such key: %s", f.name)
 	}
@@ -132,13 +132,13 @@ func (r *registry) get(target any, f *field) (any, error) {
 			return nil, fmt.Errorf("no such key: %s", f.name)
 		}
 		v = v.Elem()
-	} else if f.omitEmpty && empty(v) {
+	} else if f.omitEmpty && isEmptyValue(v) {
 		return nil, fmt.Errorf("no such key: %s", f.name)
 	}
 	return r.value(v), nil
 }
 
-func empty(v reflect.Value) bool {
+func isEmptyValue(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Map, reflect.Slice:
 		return v.Len() == 0
@@ -205,7 +205,7 @@ func (r *registry) FindStructType(name string) (*types.Type, bool) {
 // FindStructFieldNames implements types.Provider.
 func (r *registry) FindStructFieldNames(name string) ([]string, bool) {
 	if s := r.structs[name]; s != nil {
-		r.fill(s)
+		r.loadFields(s)
 		return s.names, true
 	}
 	return r.Registry.FindStructFieldNames(name)
@@ -214,11 +214,11 @@ func (r *registry) FindStructFieldNames(name string) ([]string, bool) {
 // FindStructFieldType implements types.Provider.
 func (r *registry) FindStructFieldType(name, fieldName string) (*types.FieldType, bool) {
 	if s := r.structs[name]; s != nil {
-		r.fill(s)
+		r.loadFields(s)
 		if f := s.fields[fieldName]; f != nil {
 			return f.cel, true
 		}
-		r.missed[fieldName] = s
+		r.unknownFields[fieldName] = s
 		return nil, false
 	}
 	return r.Registry.FindStructFieldType(name, fieldName)

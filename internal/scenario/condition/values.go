@@ -58,9 +58,9 @@ func (r *registry) value(v reflect.Value) ref.Val {
 	case reflect.Slice:
 		return r.list(v)
 	case reflect.Map:
-		return newMapping(r, v)
+		return newMapValue(r, v)
 	case reflect.Struct:
-		return &object{r, r.structOf(v.Type()), v}
+		return &structValue{r, r.structOf(v.Type()), v}
 	}
 	return types.NewErr("a value of type %s cannot be used in a condition", v.Type())
 }
@@ -77,18 +77,18 @@ func (r *registry) list(v reflect.Value) ref.Val {
 }
 
 // structValue wraps a Go struct as a CEL value.
-type object struct {
+type structValue struct {
 	registry *registry
 	typ      *structType
 	v        reflect.Value
 }
 
-func (o *object) field(name ref.Val) (*field, ref.Val) {
+func (o *structValue) field(name ref.Val) (*field, ref.Val) {
 	text, ok := name.(types.String)
 	if !ok {
 		return nil, types.MaybeNoSuchOverloadErr(name)
 	}
-	o.registry.fill(o.typ)
+	o.registry.loadFields(o.typ)
 	f := o.typ.fields[string(text)]
 	if f == nil {
 		return nil, types.NewErr("no such key: %s", text)
@@ -97,7 +97,7 @@ func (o *object) field(name ref.Val) (*field, ref.Val) {
 }
 
 // Get implements traits.Indexer.
-func (o *object) Get(name ref.Val) ref.Val {
+func (o *structValue) Get(name ref.Val) ref.Val {
 	f, problem := o.field(name)
 	if problem != nil {
 		return problem
@@ -110,7 +110,7 @@ func (o *object) Get(name ref.Val) ref.Val {
 }
 
 // IsSet implements traits.FieldTester.
-func (o *object) IsSet(name ref.Val) ref.Val {
+func (o *structValue) IsSet(name ref.Val) ref.Val {
 	f, problem := o.field(name)
 	if problem != nil {
 		return problem
@@ -119,7 +119,7 @@ func (o *object) IsSet(name ref.Val) ref.Val {
 }
 
 // ConvertToNative implements ref.Val.
-func (o *object) ConvertToNative(t reflect.Type) (any, error) {
+func (o *structValue) ConvertToNative(t reflect.Type) (any, error) {
 	if o.v.Type().AssignableTo(t) {
 		return o.v.Interface(), nil
 	}
@@ -127,7 +127,7 @@ func (o *object) ConvertToNative(t reflect.Type) (any, error) {
 }
 
 // ConvertToType implements ref.Val.
-func (o *object) ConvertToType(t ref.Type) ref.Val {
+func (o *structValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.TypeType {
 		return o.typ.cel
 	}
@@ -135,26 +135,26 @@ func (o *object) ConvertToType(t ref.Type) ref.Val {
 }
 
 // Equal implements ref.Val.
-func (o *object) Equal(other ref.Val) ref.Val {
-	that, ok := other.(*object)
+func (o *structValue) Equal(other ref.Val) ref.Val {
+	that, ok := other.(*structValue)
 	return types.Bool(ok && that.v.Type() == o.v.Type() && reflect.DeepEqual(o.v.Interface(), that.v.Interface()))
 }
 
 // Type implements ref.Val.
-func (o *object) Type() ref.Type { return o.typ.cel }
+func (o *structValue) Type() ref.Type { return o.typ.cel }
 
 // Value implements ref.Val.
-func (o *object) Value() any { return o }
+func (o *structValue) Value() any { return o }
 
 // mapValue is a CEL map with string keys, backed by a Go map or a lookup function. It iterates in sorted key order.
-type mapping struct {
+type mapValue struct {
 	registry *registry
 	keys     []string
 	get      func(key string) (ref.Val, bool)
 }
 
-func newMapping(r *registry, v reflect.Value) *mapping {
-	m := &mapping{registry: r, get: func(key string) (ref.Val, bool) {
+func newMapValue(r *registry, v reflect.Value) *mapValue {
+	m := &mapValue{registry: r, get: func(key string) (ref.Val, bool) {
 		item := v.MapIndex(reflect.ValueOf(key).Convert(v.Type().Key()))
 		if !item.IsValid() {
 			return nil, false
@@ -169,8 +169,8 @@ func newMapping(r *registry, v reflect.Value) *mapping {
 }
 
 // mapOf wraps a Go map with string keys as a CEL map.
-func mapOf[T any](r *registry, of map[string]T) *mapping {
-	return &mapping{r, slices.Sorted(maps.Keys(of)), func(key string) (ref.Val, bool) {
+func mapOf[T any](r *registry, of map[string]T) *mapValue {
+	return &mapValue{r, slices.Sorted(maps.Keys(of)), func(key string) (ref.Val, bool) {
 		item, ok := of[key]
 		if !ok {
 			return nil, false
@@ -180,7 +180,7 @@ func mapOf[T any](r *registry, of map[string]T) *mapping {
 }
 
 // Find implements traits.Mapper.
-func (m *mapping) Find(key ref.Val) (ref.Val, bool) {
+func (m *mapValue) Find(key ref.Val) (ref.Val, bool) {
 	text, ok := key.(types.String)
 	if !ok {
 		return nil, false
@@ -189,7 +189,7 @@ func (m *mapping) Find(key ref.Val) (ref.Val, bool) {
 }
 
 // Get implements traits.Indexer.
-func (m *mapping) Get(key ref.Val) ref.Val {
+func (m *mapValue) Get(key ref.Val) ref.Val {
 	if v, found := m.Find(key); found {
 		return v
 	}
@@ -197,26 +197,26 @@ func (m *mapping) Get(key ref.Val) ref.Val {
 }
 
 // Contains implements traits.Container.
-func (m *mapping) Contains(key ref.Val) ref.Val {
+func (m *mapValue) Contains(key ref.Val) ref.Val {
 	_, found := m.Find(key)
 	return types.Bool(found)
 }
 
 // Size implements traits.Sizer.
-func (m *mapping) Size() ref.Val { return types.Int(len(m.keys)) }
+func (m *mapValue) Size() ref.Val { return types.Int(len(m.keys)) }
 
 // Iterator implements traits.Iterable.
-func (m *mapping) Iterator() traits.Iterator {
+func (m *mapValue) Iterator() traits.Iterator {
 	return types.NewStringList(m.registry, m.keys).Iterator()
 }
 
 // ConvertToNative implements ref.Val.
-func (m *mapping) ConvertToNative(t reflect.Type) (any, error) {
+func (m *mapValue) ConvertToNative(t reflect.Type) (any, error) {
 	return nil, fmt.Errorf("a map cannot be converted to %s", t)
 }
 
 // ConvertToType implements ref.Val.
-func (m *mapping) ConvertToType(t ref.Type) ref.Val {
+func (m *mapValue) ConvertToType(t ref.Type) ref.Val {
 	if t == types.MapType {
 		return m
 	}
@@ -224,7 +224,7 @@ func (m *mapping) ConvertToType(t ref.Type) ref.Val {
 }
 
 // Equal implements ref.Val.
-func (m *mapping) Equal(other ref.Val) ref.Val {
+func (m *mapValue) Equal(other ref.Val) ref.Val {
 	that, ok := other.(traits.Mapper)
 	if !ok || that.Size() != m.Size() {
 		return types.False
@@ -240,13 +240,13 @@ func (m *mapping) Equal(other ref.Val) ref.Val {
 }
 
 // Type implements ref.Val.
-func (m *mapping) Type() ref.Type { return types.MapType }
+func (m *mapValue) Type() ref.Type { return types.MapType }
 
 // Value implements ref.Val.
-func (m *mapping) Value() any { return m }
+func (m *mapValue) Value() any { return m }
 
 // formatValue formats a CEL value for the details of an expectation result.
-func write(v ref.Val) string {
+func formatValue(v ref.Val) string {
 	switch v := v.(type) {
 	case types.String:
 		return fmt.Sprintf("%q", string(v))
@@ -258,9 +258,9 @@ func write(v ref.Val) string {
 		return v.Format(time.RFC3339)
 	case types.Null:
 		return "null"
-	case amount:
+	case quantityValue:
 		return v.q.String()
-	case *object:
+	case *structValue:
 		return v.String()
 	case traits.Lister:
 		var items []string
@@ -269,17 +269,17 @@ func write(v ref.Val) string {
 				items = append(items, "...")
 				break
 			}
-			items = append(items, write(it.Next()))
+			items = append(items, formatValue(it.Next()))
 		}
 		return "[" + strings.Join(items, ", ") + "]"
-	case *mapping:
+	case *mapValue:
 		return "{" + strings.Join(v.keys, ", ") + "}"
 	}
 	return v.Type().TypeName()
 }
 
 // String returns the object's name, or its type name if it has none.
-func (o *object) String() string {
+func (o *structValue) String() string {
 	if v := o.v; v.CanAddr() {
 		if meta, ok := v.Addr().Interface().(metav1.Object); ok {
 			return meta.GetName()

@@ -64,18 +64,18 @@ type TrafficView struct {
 	P90           time.Duration `json:"p90"`
 	P99           time.Duration `json:"p99"`
 	Max           time.Duration `json:"max"`
-	Why           string        `json:"-"` // the reason why the most recent failed request failed
+	LastError     string        `json:"-"` // the reason why the most recent failed request failed
 }
 
 // viewMachines returns a CEL map of all machines. Each machine is inspected only when it is looked up.
-func (o *Observer) viewMachines() *mapping {
+func (o *Observer) viewMachines() *mapValue {
 	if o.machines == nil {
 		for _, m := range o.World.Machines() {
 			o.machines = append(o.machines, m.Name)
 		}
 		slices.Sort(o.machines)
 	}
-	return &mapping{o.language.registry, o.machines, func(name string) (ref.Val, bool) {
+	return &mapValue{o.language.registry, o.machines, func(name string) (ref.Val, bool) {
 		m := o.World.Inspect(name)
 		if m.Name == "" {
 			return nil, false
@@ -92,7 +92,7 @@ func (o *Observer) viewMachines() *mapping {
 func viewEtcd(world truth.World) etcdView {
 	e := world.Etcd()
 	v := etcdView{Leader: e.Leader, Term: e.Term, Quorum: e.Quorum, Revision: e.Revision, ClusterID: e.ClusterID,
-		Forgotten: e.Forgotten,
+		Forgotten: e.LostWrites,
 		Members:   map[string]memberView{}}
 	for _, m := range e.Members {
 		v.Members[m.Name] = memberView{m.Name, m.Up, m.Role, m.Term, m.Commit, m.Applied}

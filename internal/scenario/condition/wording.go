@@ -20,7 +20,7 @@ import (
 )
 
 // messageReplacer rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
-var plainTypes = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
+var messageReplacer = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
 	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
 	"ksim.TrafficView", "traffic", " (in container '')", "",
 	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
@@ -30,16 +30,16 @@ var plainTypes = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView"
 
 // convertIssues converts CEL errors to Issues. It stops at the first syntax error, because later errors are usually
 // consequences of it.
-func (l *Language) translate(text string, issues *cel.Issues) []Issue {
+func (l *Language) convertIssues(text string, issues *cel.Issues) []Issue {
 	var list []Issue
 	for _, e := range issues.Errors() {
 		message, syntax := strings.CutPrefix(e.Message, "Syntax error: ")
 		at := byteOffset(text, e.Location.Line(), e.Location.Column())
 		if syntax {
-			return append(list, Issue{at, wordedSyntax(message)})
+			return append(list, Issue{at, explainSyntaxError(message)})
 		}
-		message = plainTypes.Replace(message)
-		if better := wordedTypes(text[:at], text[at:], message); better != "" {
+		message = messageReplacer.Replace(message)
+		if better := explainTypeError(text[:at], text[at:], message); better != "" {
 			message = better
 		} else if !strings.Contains(message, "did you mean") {
 			message += l.suggestion(text[:at], message)
@@ -50,7 +50,7 @@ func (l *Language) translate(text string, issues *cel.Issues) []Issue {
 }
 
 // syntaxHints maps tokens that are common mistakes in CEL, such as "=" or "and", to advice on the correct syntax.
-var otherLanguages = []struct{ written, say string }{
+var syntaxHints = []struct{ written, say string }{
 	{"'='", "= compares nothing; equal is written ==, unequal !="},
 	{"'= '", "= compares nothing; equal is written ==, unequal !="},
 	{"'and'", "and is written &&"},
@@ -64,40 +64,40 @@ var otherLanguages = []struct{ written, say string }{
 }
 
 // explainSyntaxError rewrites a CEL syntax error as a user-friendly message.
-func wordedSyntax(message string) string {
-	for _, other := range otherLanguages {
+func explainSyntaxError(message string) string {
+	for _, other := range syntaxHints {
 		if strings.Contains(message, other.written) {
 			return other.say
 		}
 	}
-	if found, ok := between(message, "mismatched input ", " expecting <EOF>"); ok {
+	if found, ok := cutBetween(message, "mismatched input ", " expecting <EOF>"); ok {
 		return found + " does not belong here; conditions are joined with && and ||"
 	}
 	return message
 }
 
 var (
-	noOverload = regexp.MustCompile(`^found no matching overload for '([^']+)' applied to '(?:\((.*), (.*)\)|.*)'$`)
-	indexed    = regexp.MustCompile(`([a-z]+)$`)
-	index      = regexp.MustCompile(`^\["([^"]*)"\]|^\['([^']*)'\]`)
+	noOverloadPattern    = regexp.MustCompile(`^found no matching overload for '([^']+)' applied to '(?:\((.*), (.*)\)|.*)'$`)
+	trailingIdentPattern = regexp.MustCompile(`([a-z]+)$`)
+	stringIndexPattern   = regexp.MustCompile(`^\["([^"]*)"\]|^\['([^']*)'\]`)
 )
 
 // explainTypeError returns advice for a CEL type error, or "" if CEL's own message is clear enough.
-func wordedTypes(before, after, message string) string {
+func explainTypeError(before, after, message string) string {
 	if strings.HasSuffix(message, "does not support field selection") && strings.Contains(message, "'list(") {
 		return "this is a list; .size() counts it, and .exists(x, ...) and .all(x, ...) look at each x of it"
 	}
-	m := noOverload.FindStringSubmatch(message)
+	m := noOverloadPattern.FindStringSubmatch(message)
 	if m == nil || m[2] == "" {
 		return ""
 	}
 	switch function, left, right := m[1], m[2], m[3]; {
 	case function == operators.Index && strings.HasPrefix(left, "list(") && right == "string":
 		list, name := "list", "web"
-		if found := indexed.FindString(before); found != "" {
+		if found := trailingIdentPattern.FindString(before); found != "" {
 			list = found
 		}
-		if found := index.FindStringSubmatch(after); found != nil {
+		if found := stringIndexPattern.FindStringSubmatch(after); found != nil {
 			name = found[1] + found[2]
 		}
 		if list == "pods" {
@@ -118,26 +118,26 @@ func wordedTypes(before, after, message string) string {
 }
 
 // customFunctionNames lists the functions that ksim adds to standard CEL.
-var functions = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
+var customFunctionNames = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
 
-var general = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
+var standardFunctionNames = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
 	"startsWith", "contains", "matches"}
 
 // suggestion returns a hint to append to an error about an unknown name or field, naming the closest match.
 func (l *Language) suggestion(before, message string) string {
-	if name, ok := between(message, "undefined field '", "'"); ok {
-		if of := l.registry.missed[name]; of != nil {
+	if name, ok := cutBetween(message, "undefined field '", "'"); ok {
+		if of := l.registry.unknownFields[name]; of != nil {
 			return source.Suggest(name, of.names) + "; there are: " + strings.Join(of.names, ", ")
 		}
 	}
-	name, ok := between(message, "undeclared reference to '", "'")
+	name, ok := cutBetween(message, "undeclared reference to '", "'")
 	if !ok {
 		return ""
 	}
 	if slices.Contains([]string{"len", "length", "count"}, name) {
 		return "; .size() counts"
 	}
-	if hint := source.Suggest(name, l.words); hint != "" {
+	if hint := source.Suggest(name, l.knownNames); hint != "" {
 		return hint
 	}
 	if hint := source.Suggest(name, libraryNames); hint != "" {
@@ -147,10 +147,10 @@ func (l *Language) suggestion(before, message string) string {
 		return "; of a list there are: size(), exists(x, ...), all(x, ...), filter(x, ...), and of pods on(node), " +
 			"ready(), running(), pending(), terminating()"
 	}
-	return l.hint
+	return l.fallbackHint
 }
 
-func between(s, before, after string) (string, bool) {
+func cutBetween(s, before, after string) (string, bool) {
 	_, rest, ok := strings.Cut(s, before)
 	if !ok {
 		return "", false
@@ -161,7 +161,7 @@ func between(s, before, after string) (string, bool) {
 
 // enumFieldValues lists the possible values of enum-like fields. Comparing such a field with any other string is never
 // true.
-var states = map[string][]string{
+var enumFieldValues = map[string][]string{
 	"ready": {"True", "False", "Unknown"},
 	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",
 		"Released", "Lost"},
@@ -169,17 +169,17 @@ var states = map[string][]string{
 
 // findInvalidEnumValue detects a comparison of an enum-like field with a value that it can never have. It returns the
 // literal and an error message, or "" if there is none.
-func impossibleState(call celast.CallExpr) (at celast.Expr, message string) {
+func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string) {
 	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
 		return nil, ""
 	}
 	for i, side := range call.Args() {
-		word, ok := literal(call.Args()[1-i])
+		word, ok := stringLiteral(call.Args()[1-i])
 		if !ok || side.Kind() != celast.SelectKind {
 			continue
 		}
 		field := side.AsSelect().FieldName()
-		if known := states[field]; known != nil && !slices.Contains(known, word) {
+		if known := enumFieldValues[field]; known != nil && !slices.Contains(known, word) {
 			return call.Args()[1-i], fmt.Sprintf("%s is never %q%s; it is one of: %s", field, word,
 				source.Suggest(word, known), strings.Join(known, ", "))
 		}
@@ -189,15 +189,15 @@ func impossibleState(call celast.CallExpr) (at celast.Expr, message string) {
 
 // DescribeState describes the pods, probes and nodes that a failed condition refers to. It returns "" if it has nothing
 // to add to the condition's value.
-func (o *Observer) Saw(c *Condition) string {
+func (o *Observer) DescribeState(c *Condition) string {
 	var parts []string
 	for _, m := range c.Workloads {
-		if saw := o.sawPods(m.Name); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
+		if saw := o.describePods(m.Name); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
 			parts = append(parts, saw)
 		}
 	}
 	if slices.Contains(c.Inputs, truth.Traffic) {
-		parts = append(parts, o.sawTraffic(c.Text)...)
+		parts = append(parts, o.describeTraffic(c.Text)...)
 	}
 	if slices.Contains(c.Inputs, truth.Nodes) && strings.Contains(c.Text, ".ready") {
 		for _, node := range o.World.Objects(api.Nodes) {
@@ -213,12 +213,12 @@ func (o *Observer) Saw(c *Condition) string {
 }
 
 // describePods reports how many of a workload's pods are ready, and the phases of the others.
-func (o *Observer) sawPods(workload string) string {
+func (o *Observer) describePods(workload string) string {
 	all, ready := 0, 0
 	others := map[string]int{}
 	owned := o.ownedBy(workload)
 	for _, object := range o.World.Objects(api.Pods) {
-		if ok, _ := owned.holds(object); !ok {
+		if ok, _ := owned.matches(object); !ok {
 			continue
 		}
 		pod := object.(*corev1.Pod)
@@ -239,15 +239,15 @@ func (o *Observer) sawPods(workload string) string {
 }
 
 // describeTraffic explains the request failures of each probe that the condition's text mentions.
-func (o *Observer) sawTraffic(text string) []string {
+func (o *Observer) describeTraffic(text string) []string {
 	var parts []string
 	views := o.Traffic()
 	for _, name := range slices.Sorted(maps.Keys(views)) {
 		v := views[name]
-		if v.Why == "" || !strings.Contains(text, `"`+name+`"`) && !strings.Contains(text, "'"+name+"'") {
+		if v.LastError == "" || !strings.Contains(text, `"`+name+`"`) && !strings.Contains(text, "'"+name+"'") {
 			continue
 		}
-		why := strings.Replace(v.Why, " (no endpoints)", ": the Service has no endpoints", 1)
+		why := strings.Replace(v.LastError, " (no endpoints)", ": the Service has no endpoints", 1)
 		if v.Up {
 			longest := v.LongestOutage.Round(time.Second / 10)
 			why = fmt.Sprintf("%d requests failed, for up to %s at a time: %s", v.Failed, longest, why)

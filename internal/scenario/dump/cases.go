@@ -37,12 +37,12 @@ func (d *Dump) Replicas(name string) int {
 	wanted := func(kind string, obj api.Object, replicas *int32) bool {
 		return name == kind+"/"+api.KeyOf(obj).String() && replicas != nil
 	}
-	for _, set := range each[*appsv1.StatefulSet](d.stored) {
+	for _, set := range objectsOfType[*appsv1.StatefulSet](d.stored) {
 		if wanted("statefulset", set, set.Spec.Replicas) {
 			return int(*set.Spec.Replicas)
 		}
 	}
-	for _, deployment := range each[*appsv1.Deployment](d.stored) {
+	for _, deployment := range objectsOfType[*appsv1.Deployment](d.stored) {
 		if wanted("deployment", deployment, deployment.Spec.Replicas) {
 			return int(*deployment.Spec.Replicas)
 		}
@@ -61,10 +61,10 @@ func (d *Dump) DrainFlags() string {
 }
 
 // ControlPlaneNodes returns the control plane nodes, each as "control-plane/NAME".
-func (d *Dump) Masters() []string {
+func (d *Dump) ControlPlaneNodes() []string {
 	var masters []string
 	for _, node := range d.nodes {
-		if isMaster(node) {
+		if isControlPlane(node) {
 			masters = append(masters, "control-plane/"+node.Name)
 		}
 	}
@@ -86,8 +86,8 @@ func (d *Dump) Zones() []string {
 // Target converts a comma-separated list of node/NAME, zone/NAME or control-plane/NAME to space-separated arguments for
 // the fault and kubectl commands. It returns an error for an unknown name.
 func (d *Dump) Target(words string) (string, error) {
-	all := slices.Concat(d.Workers(len(d.nodes)), d.Masters(), d.Zones())
-	for _, master := range d.Masters() {
+	all := slices.Concat(d.Workers(len(d.nodes)), d.ControlPlaneNodes(), d.Zones())
+	for _, master := range d.ControlPlaneNodes() {
 		all = append(all, strings.Replace(master, "control-plane/", "node/", 1))
 	}
 	var targets []string

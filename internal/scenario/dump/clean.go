@@ -19,14 +19,14 @@ import (
 )
 
 // clean removes state that is specific to the real machines, and objects that the simulated cluster recreates itself.
-func (d *Dump) clean(notes *notes) {
-	d.servers = d.stored.mirrors("kube-apiserver-")
-	d.external = len(d.servers) > 0 && len(d.stored.mirrors("etcd-")) == 0
-	d.stored.drop(func(obj api.Object) bool { return madeAnew(obj, notes) || d.damaged(obj) })
-	d.owned = map[types.UID][]*corev1.Pod{}
-	for _, pod := range each[*corev1.Pod](d.stored) {
-		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !ended(pod) {
-			d.owned[owner.UID] = append(d.owned[owner.UID], pod)
+func (d *Dump) clean(notes *caveatSet) {
+	d.apiServerNodes = d.stored.nodesWithStaticPod("kube-apiserver-")
+	d.externalEtcd = len(d.apiServerNodes) > 0 && len(d.stored.nodesWithStaticPod("etcd-")) == 0
+	d.stored.deleteFunc(func(obj api.Object) bool { return isRegenerated(obj, notes) || d.isUnusable(obj) })
+	d.podsByOwner = map[types.UID][]*corev1.Pod{}
+	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && !isTerminated(pod) {
+			d.podsByOwner[owner.UID] = append(d.podsByOwner[owner.UID], pod)
 		}
 	}
 	for _, obj := range d.stored.all {
@@ -40,7 +40,7 @@ func (d *Dump) clean(notes *notes) {
 		case *appsv1.StatefulSet, *appsv1.DaemonSet:
 			d.keepRevision(o)
 		default:
-			notes.aboutKind(api.ResourceOf(obj), obj)
+			notes.addUnmodeledKind(api.ResourceOf(obj), obj)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func (d *Dump) clean(notes *notes) {
 // not process, because of a missing required field, an invalid selector or metric, or a negative number. Other
 // validation errors are tolerated, since rules have become stricter over time and real clusters may violate them.
 // Incomplete objects of other kinds are harmless.
-func (d *Dump) damaged(obj api.Object) bool {
+func (d *Dump) isUnusable(obj api.Object) bool {
 	defaults.Set(obj)
 	resource := api.ResourceOf(obj)
 	if !slices.Contains([]*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets,
@@ -75,16 +75,16 @@ func (d *Dump) damaged(obj api.Object) bool {
 }
 
 // kubeadmConfigMaps lists the ConfigMaps that refer to the real cluster's machines and so must not be copied.
-var kubeadmMaps = []string{"kubeadm-config", "kubelet-config", "cluster-info", "extension-apiserver-authentication"}
+var kubeadmConfigMaps = []string{"kubeadm-config", "kubelet-config", "cluster-info", "extension-apiserver-authentication"}
 
 // isRegenerated reports whether an object is runtime state that the simulated cluster recreates: Leases, Events,
 // kubeadm's ConfigMaps and mirror pods.
-func madeAnew(obj api.Object, notes *notes) bool {
+func isRegenerated(obj api.Object, notes *caveatSet) bool {
 	switch resource := api.ResourceOf(obj); resource {
 	case api.Leases, api.Events:
 		return true
 	case api.ConfigMaps:
-		return slices.ContainsFunc(kubeadmMaps, func(name string) bool {
+		return slices.ContainsFunc(kubeadmConfigMaps, func(name string) bool {
 			return obj.GetName() == name || name == "kubelet-config" && strings.HasPrefix(obj.GetName(), "kubelet-config-1.")
 		}) && strings.HasPrefix(obj.GetNamespace(), "kube-")
 	case api.Pods:
@@ -92,7 +92,7 @@ func madeAnew(obj api.Object, notes *notes) bool {
 			return false
 		}
 		component := strings.TrimSuffix(obj.GetName(), "-"+obj.(*corev1.Pod).Spec.NodeName)
-		if !slices.ContainsFunc(components, func(known string) bool { return strings.HasSuffix(component, known) }) {
+		if !slices.ContainsFunc(standardStaticPods, func(known string) bool { return strings.HasSuffix(component, known) }) {
 			notes.add("static pods (%s) do not run in the copy. The load balancer lb-1 takes the place of one that forwards "+
 				"requests to the API servers", component)
 		}
@@ -103,12 +103,12 @@ func madeAnew(obj api.Object, notes *notes) bool {
 
 // standardStaticPods lists the static pods that every cluster has in some form. They are matched by suffix, because
 // OpenShift uses names such as openshift-kube-scheduler.
-var components = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
+var standardStaticPods = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
 	"cloud-controller-manager"}
 
 // cleanNode removes the runtime state of a Node, which its simulated kubelet reports again, and keeps what
 // administrators configured.
-func cleanNode(node *corev1.Node, notes *notes) {
+func cleanNode(node *corev1.Node, notes *caveatSet) {
 	node.Spec.PodCIDR, node.Spec.PodCIDRs = "", nil
 	node.Status.VolumesAttached, node.Status.VolumesInUse, node.Status.NodeInfo.BootID = nil, nil, ""
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
@@ -126,9 +126,9 @@ func cleanNode(node *corev1.Node, notes *notes) {
 
 // cleanPod resets the status of a scheduled pod so that it starts again on its node. Terminated pods are left
 // unchanged.
-func (d *Dump) cleanPod(pod *corev1.Pod, notes *notes) {
+func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	status := &pod.Status
-	if ended(pod) || pod.Spec.NodeName == "" {
+	if isTerminated(pod) || pod.Spec.NodeName == "" {
 		return
 	}
 	name := pod.Namespace + "/" + pod.Name
@@ -147,7 +147,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *notes) {
 		Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}
 }
 
-func ended(pod *corev1.Pod) bool {
+func isTerminated(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
@@ -174,19 +174,19 @@ func (d *Dump) keepRevision(owner api.Object) {
 		if o.Status.CollisionCount != nil {
 			collisions = *o.Status.CollisionCount
 		}
-		was, hash = cmp.Or(o.Status.UpdateRevision, d.usualRevision(owner)), o.Name+"-"+api.RevisionHash(data, &collisions)
+		was, hash = cmp.Or(o.Status.UpdateRevision, d.mostCommonRevision(owner)), o.Name+"-"+api.RevisionHash(data, &collisions)
 		if o.Status.CurrentRevision == was || o.Status.CurrentRevision == "" {
 			o.Status.CurrentRevision = hash
 		}
 		o.Status.UpdateRevision = hash
 	case *appsv1.DaemonSet:
 		hash = api.ComputeHash(&o.Spec.Template, o.Status.CollisionCount)
-		was = d.usualRevision(owner)
+		was = d.mostCommonRevision(owner)
 	}
 	if hash == "" {
 		return
 	}
-	for _, pod := range d.owned[owner.GetUID()] {
+	for _, pod := range d.podsByOwner[owner.GetUID()] {
 		if pod.Labels[appsv1.ControllerRevisionHashLabelKey] == was && was != "" {
 			pod.Labels[appsv1.ControllerRevisionHashLabelKey] = hash
 		}
@@ -195,9 +195,9 @@ func (d *Dump) keepRevision(owner api.Object) {
 
 // mostCommonRevision returns the revision hash that most of an owner's pods have. It is needed because a DaemonSet's
 // status does not name the newest revision.
-func (d *Dump) usualRevision(owner api.Object) string {
+func (d *Dump) mostCommonRevision(owner api.Object) string {
 	count, usual := map[string]int{}, ""
-	for _, pod := range d.owned[owner.GetUID()] {
+	for _, pod := range d.podsByOwner[owner.GetUID()] {
 		revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 		if count[revision]++; count[revision] > count[usual] {
 			usual = revision

@@ -19,23 +19,23 @@ import (
 
 // maxAddedNodes limits how many nodes can be added to a dump. It is the documented maximum size of a Kubernetes
 // cluster.
-const maxAdded = 5000
+const maxAddedNodes = 5000
 
 // WithAddedNodes returns a copy of the dump with additional nodes. words is a comma-separated list of
 // NODE[@ZONE][:COUNT], each adding COUNT copies of NODE in ZONE. The copies are named added-1, added-2 and so on, and
 // initially run only DaemonSet pods.
-func (d *Dump) With(words string) (*Dump, error) {
+func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 	if words == "" {
 		return d, nil
 	}
 	more := *d
 	more.nodes = slices.Clone(d.nodes)
-	more.stored = &store{all: slices.Clone(d.stored.all), known: maps.Clone(d.stored.known)}
-	more.restored = &spec.Restored{Keys: slices.Clone(d.restored.Keys), Nodes: maps.Clone(d.restored.Nodes),
+	more.stored = &objectStore{all: slices.Clone(d.stored.all), indexByKey: maps.Clone(d.stored.indexByKey)}
+	more.restored = &spec.RestoredState{Keys: slices.Clone(d.restored.Keys), Nodes: maps.Clone(d.restored.Nodes),
 		HostPaths: d.restored.HostPaths}
 	number := 0
 	for _, word := range strings.Split(words, ",") {
-		original, zone, count, err := d.readAddition(word, maxAdded-len(more.nodes)+len(d.nodes))
+		original, zone, count, err := d.parseAddition(word, maxAddedNodes-len(more.nodes)+len(d.nodes))
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +43,7 @@ func (d *Dump) With(words string) (*Dump, error) {
 		for len(names) < count {
 			number++
 			if name := "added-" + strconv.Itoa(number); d.stored.find(api.Nodes, "", name) == nil {
-				node := d.Copy(original, name, zone)
+				node := d.CopyNode(original, name, zone)
 				names, more.nodes, more.restored.Nodes[name] = append(names, name), append(more.nodes, node), &node.Status
 				err = cmp.Or(err, more.put(node))
 			}
@@ -56,7 +56,7 @@ func (d *Dump) With(words string) (*Dump, error) {
 }
 
 // parseAddition parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and must not exceed most.
-func (d *Dump) readAddition(word string, most int) (original *corev1.Node, zone string, count int, err error) {
+func (d *Dump) parseAddition(word string, most int) (original *corev1.Node, zone string, count int, err error) {
 	const want = "want NODE[@ZONE][:COUNT], as worker-1:2"
 	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
 	name, zone, moved := strings.Cut(name, "@")
@@ -72,7 +72,7 @@ func (d *Dump) readAddition(word string, most int) (original *corev1.Node, zone 
 		}
 		return nil, "", 0, fmt.Errorf("the cluster has no node %q%s; %s", name, source.Suggest(name, names), want)
 	case err != nil || count < 0 || count > most:
-		return nil, "", 0, fmt.Errorf("%q: %s, and at most %d nodes in all", word, want, maxAdded)
+		return nil, "", 0, fmt.Errorf("%q: %s, and at most %d nodes in all", word, want, maxAddedNodes)
 	case moved && !slices.Contains(d.Zones(), "zone/"+zone):
 		return nil, "", 0, fmt.Errorf("the cluster has no zone %q; it has %s", zone,
 			cmp.Or(strings.ReplaceAll(strings.Join(d.Zones(), ", "), "zone/", ""), "none"))
@@ -82,10 +82,10 @@ func (d *Dump) readAddition(word string, most int) (original *corev1.Node, zone 
 
 // put stores an object and its etcd encoding, replacing any object with the same name.
 func (d *Dump) put(obj api.Object) error {
-	d.make(obj)
+	d.addSynthesized(obj)
 	value, err := api.Encode(obj)
-	key := spec.Key{Name: api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName()), Value: value}
-	if i := d.stored.known[placeOfObject(obj)]; i < len(d.restored.Keys) {
+	key := spec.KeyValue{Name: api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName()), Value: value}
+	if i := d.stored.indexByKey[storeKeyOf(obj)]; i < len(d.restored.Keys) {
 		d.restored.Keys[i] = key
 	} else {
 		d.restored.Keys = append(d.restored.Keys, key)
@@ -95,13 +95,13 @@ func (d *Dump) put(obj api.Object) error {
 
 // nonCopiedKeys lists the label and taint keys that a copied node must not inherit: control plane roles, and markers of
 // a node that is being removed.
-var ofThisNodeOnly = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
+var nonCopiedKeys = []string{api.LabelControlPlane, "node-role.kubernetes.io/master",
 	"node-role.kubernetes.io/controlplane", corev1.TaintNodeUnschedulable, "ToBeDeletedByClusterAutoscaler",
 	"DeletionCandidateOfClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption"}
 
 // CopyNode returns a new worker Node with the capacity, labels and taints of original. zone must be one of the
 // cluster's zones.
-func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
+func (d *Dump) CopyNode(original *corev1.Node, name, zone string) *corev1.Node {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{},
 		CreationTimestamp: original.CreationTimestamp}, Status: *original.Status.DeepCopy()}
 	node.Status.Addresses, node.Status.Images = nil, nil
@@ -111,11 +111,11 @@ func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
 	}
 	for key, value := range original.Labels { // any order: the labels are copied into a map
 		switch {
-		case key == corev1.LabelHostname || value == original.Name && namesNode(key):
+		case key == corev1.LabelHostname || value == original.Name && isNodeNameLabel(key):
 			node.Labels[key] = name
-		case namesZone(key):
+		case isZoneLabel(key):
 			node.Labels[key] = cmp.Or(neighbour.Labels[key], zone)
-		case !slices.Contains(ofThisNodeOnly, key):
+		case !slices.Contains(nonCopiedKeys, key):
 			node.Labels[key] = value
 		}
 	}
@@ -123,26 +123,26 @@ func (d *Dump) Copy(original *corev1.Node, name, zone string) *corev1.Node {
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}
 	node.Spec.Taints = slices.DeleteFunc(slices.Clone(original.Spec.Taints), func(t corev1.Taint) bool {
-		return slices.Contains(ofThisNodeOnly, t.Key)
+		return slices.Contains(nonCopiedKeys, t.Key)
 	})
 	return node
 }
 
 // isZoneLabel reports whether a label key identifies a node's zone. Cloud providers and storage drivers define their
 // own such keys.
-func namesZone(key string) bool {
+func isZoneLabel(key string) bool {
 	return strings.HasSuffix(key, "/zone") || strings.HasSuffix(key, "/zone-id")
 }
 
 // isNodeNameLabel reports whether a label key may hold the node's own name, as the labels of local volume drivers do.
-func namesNode(key string) bool {
+func isNodeNameLabel(key string) bool {
 	return strings.HasSuffix(key, "node") || strings.HasSuffix(key, "nodename") || strings.HasSuffix(key, "hostname")
 }
 
 // extendDaemonSets lets DaemonSets that pinToCurrentNodes restricted to the original node also run on its copies.
 func (d *Dump) extendDaemonSets(original string, copies []string) error {
-	for _, set := range each[*appsv1.DaemonSet](d.stored) {
-		if !slices.ContainsFunc(RequiredTerms(&set.Spec.Template.Spec), func(t corev1.NodeSelectorTerm) bool {
+	for _, set := range objectsOfType[*appsv1.DaemonSet](d.stored) {
+		if !slices.ContainsFunc(RequiredNodeAffinity(&set.Spec.Template.Spec), func(t corev1.NodeSelectorTerm) bool {
 			return len(t.MatchFields) == 1 && t.MatchFields[0].Operator == corev1.NodeSelectorOpIn &&
 				slices.Contains(t.MatchFields[0].Values, original)
 		}) {
@@ -151,7 +151,7 @@ func (d *Dump) extendDaemonSets(original string, copies []string) error {
 		set = set.DeepCopy()
 		required := set.Spec.Template.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 		for _, name := range copies {
-			required.NodeSelectorTerms = append(required.NodeSelectorTerms, onNode(name))
+			required.NodeSelectorTerms = append(required.NodeSelectorTerms, nodeNameTerm(name))
 		}
 		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType} // keep existing pods despite the template change
 		if err := d.put(set); err != nil {
@@ -162,7 +162,7 @@ func (d *Dump) extendDaemonSets(original string, copies []string) error {
 }
 
 // RequiredNodeAffinity returns the terms of a pod's required node affinity, or nil if it has none.
-func RequiredTerms(pod *corev1.PodSpec) []corev1.NodeSelectorTerm {
+func RequiredNodeAffinity(pod *corev1.PodSpec) []corev1.NodeSelectorTerm {
 	if a := pod.Affinity; a != nil && a.NodeAffinity != nil {
 		if required := a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution; required != nil {
 			return required.NodeSelectorTerms

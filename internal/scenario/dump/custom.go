@@ -16,51 +16,51 @@ import (
 
 // addCustomResources keeps the custom resources whose definitions are in the dump. They are stored as plain data and
 // own no objects in the copy. Objects of other unknown kinds are dropped.
-func (d *Dump) addCustom(unknown []*object, noted *notes) error {
+func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error {
 	defined := map[schema.GroupKind]*api.Resource{}
-	for _, u := range each[*unstructured.Unstructured](d.stored) {
-		if !crd.Is(u) {
+	for _, u := range objectsOfType[*unstructured.Unstructured](d.stored) {
+		if !crd.IsDefinition(u) {
 			continue
 		}
-		if definition, _, err := crd.Read(u); err == nil && len(definition.Spec.Versions) > 0 {
+		if definition, _, err := crd.Parse(u); err == nil && len(definition.Spec.Versions) > 0 {
 			resource := api.CustomResource(definition, &definition.Spec.Versions[0]) // any version will do: all versions share the same etcd keys
 			defined[resource.GVK.GroupKind()] = resource
 		}
 	}
-	var leftOut notes
+	var leftOut caveatSet
 	for _, o := range unknown {
 		kind := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()
 		resource := defined[kind]
-		if resource == nil && d.snapshot { // a snapshot contains the definitions of all its custom resources, so this kind is built in
+		if resource == nil && d.fromSnapshot { // a snapshot contains the definitions of all its custom resources, so this kind is built in
 			leftOut.add("kinds that ksim does not know in "+d.release.MinorVersion()+" (%s) are left out", kind.String())
 			continue
 		}
-		noted.unknown(o.APIVersion, o.Kind)
+		noted.addUnknownKind(o.APIVersion, o.Kind)
 		if resource == nil {
 			continue
 		}
 		u := &unstructured.Unstructured{}
-		if err := u.UnmarshalJSON(moved(o.raw, d.shift)); err != nil {
-			return o.failed(err)
+		if err := u.UnmarshalJSON(shiftTimestamps(o.raw, d.timeShift)); err != nil {
+			return o.wrapError(err)
 		}
 		if resource.Namespaced && u.GetNamespace() == "" {
 			u.SetNamespace(corev1.NamespaceDefault)
 		}
-		d.custom = append(d.custom, custom{u, resource.Key(u.GetNamespace(), u.GetName())})
+		d.custom = append(d.custom, customResource{u, resource.Key(u.GetNamespace(), u.GetName())})
 	}
 	d.LeftOut = append(d.LeftOut, leftOut.list()...)
 	return nil
 }
 
 // customResource is a custom resource object together with its etcd key.
-type custom struct {
+type customResource struct {
 	api.Object
 	key string
 }
 
 // encodeCustomResources encodes the custom resources for etcd. Owner references to missing objects are removed, since
 // the garbage collector would otherwise delete the resources.
-func (d *Dump) storeCustom() error {
+func (d *Dump) encodeCustomResources() error {
 	there := map[types.UID]bool{}
 	for _, obj := range d.objects() {
 		there[obj.GetUID()] = true
@@ -78,7 +78,7 @@ func (d *Dump) storeCustom() error {
 		if err != nil {
 			return err
 		}
-		d.restored.Keys = append(d.restored.Keys, spec.Key{Name: c.key, Value: value})
+		d.restored.Keys = append(d.restored.Keys, spec.KeyValue{Name: c.key, Value: value})
 	}
 	return nil
 }

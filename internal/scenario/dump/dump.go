@@ -37,18 +37,18 @@ type Dump struct {
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks []byte
 
-	release  *api.Release
-	shift    time.Duration // offset added to every timestamp in the objects
-	snapshot bool          // true if one of the files is an etcd snapshot
-	managed  bool          // true if the files contain no control plane Node
-	external bool          // true if etcd runs on machines that are not Nodes
-	nodes    []*corev1.Node
-	servers  []string // nodes that run kube-apiserver as a static pod
-	stored   *store
-	custom   []custom
-	owned    map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
-	ready    map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
-	restored *spec.Restored
+	release        *api.Release
+	timeShift      time.Duration // offset added to every timestamp in the objects
+	fromSnapshot   bool          // true if one of the files is an etcd snapshot
+	managed        bool          // true if the files contain no control plane Node
+	externalEtcd   bool          // true if etcd runs on machines that are not Nodes
+	nodes          []*corev1.Node
+	apiServerNodes []string // nodes that run kube-apiserver as a static pod
+	stored         *objectStore
+	custom         []customResource
+	podsByOwner    map[types.UID][]*corev1.Pod // non-terminated pods, keyed by their controller's UID
+	ready          map[string]bool             // pods that were Ready in the real cluster, keyed by NAMESPACE/NAME
+	restored       *spec.RestoredState
 }
 
 // WasReady reports whether a pod was Ready in the real cluster.
@@ -71,7 +71,7 @@ func Read(files []File, o Options) (*Dump, error) {
 			}
 		}
 	}
-	notes := &notes{}
+	notes := &caveatSet{}
 	found, err := readAll(files, notes, o.Each)
 	if err != nil {
 		return nil, err
@@ -79,56 +79,56 @@ func Read(files []File, o Options) (*Dump, error) {
 	d := &Dump{Files: files, Objects: len(found), ready: map[string]bool{}}
 	for _, f := range files {
 		if IsSnapshot(f.Data) {
-			d.snapshot, d.LeftOut = true, append(d.LeftOut, leftOutOf(f.Data)...)
+			d.fromSnapshot, d.LeftOut = true, append(d.LeftOut, snapshotCaveats(f.Data)...)
 		}
 	}
-	if d.release, err = releaseOf(found, o.Release, notes); err != nil {
+	if d.release, err = detectRelease(found, o.Release, notes); err != nil {
 		return nil, err
 	}
 	if err := d.decode(found, notes, &o); err != nil {
 		return nil, err
 	}
-	d.Pods = len(each[*corev1.Pod](d.stored))
+	d.Pods = len(objectsOfType[*corev1.Pod](d.stored))
 	d.clean(notes)
-	d.complete(notes)
+	d.synthesizeMissing(notes)
 	d.findMachines(notes)
-	if err := d.holdWebhooks(notes); err != nil {
+	if err := d.extractWebhooks(notes); err != nil {
 		return nil, err
 	}
 	d.NotModelled = append(notes.list(), d.LeftOut...)
-	return d, d.store(o.Each)
+	return d, d.encodeForEtcd(o.Each)
 }
 
 // decode converts the raw objects to API objects and shifts all their timestamps.
-func (d *Dump) decode(found []object, notes *notes, o *Options) error {
-	if latest := newest(found); !latest.IsZero() && o.Latest.IsZero() {
-		d.shift = sim.New(0).Wall(0).Sub(latest)
+func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
+	if latest := newestCreationTime(found); !latest.IsZero() && o.Latest.IsZero() {
+		d.timeShift = sim.New(0).Wall(0).Sub(latest)
 	} else if latest.After(o.Latest) {
-		d.shift = o.Latest.Sub(latest)
+		d.timeShift = o.Latest.Sub(latest)
 	}
 	objects, errs := make([]api.Object, len(found)), make([]error, len(found))
 	o.Each(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i]) })
-	d.stored = newStore()
-	var unknown []*object
+	d.stored = newObjectStore()
+	var unknown []*rawObject
 	for i, obj := range objects {
 		switch {
 		case errs[i] != nil:
-			return found[i].failed(errs[i])
+			return found[i].wrapError(errs[i])
 		case obj == nil:
 			unknown = append(unknown, &found[i])
 		default:
 			if api.ResourceOf(obj).Namespaced && obj.GetNamespace() == "" {
 				obj.SetNamespace(corev1.NamespaceDefault)
 			}
-			identify(obj)
+			ensureUID(obj)
 			d.stored.add(obj)
 		}
 	}
-	return d.addCustom(unknown, notes)
+	return d.addCustomResources(unknown, notes)
 }
 
 // newestCreationTime returns the latest creationTimestamp among the objects, or the zero time if none has one.
-func newest(found []object) time.Time {
+func newestCreationTime(found []rawObject) time.Time {
 	latest := ""
 	for i := range found {
 		latest = max(latest, found[i].Metadata.CreationTimestamp) // timestamps share one format and time zone, so they compare correctly as strings
@@ -138,9 +138,9 @@ func newest(found []object) time.Time {
 }
 
 // decodeOne decodes a single object. It returns nil if the Kubernetes release does not serve the object's kind.
-func (d *Dump) decodeOne(o *object) (api.Object, error) {
+func (d *Dump) decodeOne(o *rawObject) (api.Object, error) {
 	gvk := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)
-	raw := moved(o.raw, d.shift)
+	raw := shiftTimestamps(o.raw, d.timeShift)
 	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) { // the object is already in the version that ksim stores
 		obj := resource.New()
 		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
@@ -167,7 +167,7 @@ func (d *Dump) decodeOne(o *object) (api.Object, error) {
 
 // shiftTimestamps returns raw with d added to every quoted timestamp of the form "2026-11-22T11:36:20Z". It does not
 // modify raw.
-func moved(raw []byte, d time.Duration) []byte {
+func shiftTimestamps(raw []byte, d time.Duration) []byte {
 	const layout = `"2006-01-02T15:04:05Z"`
 	if d == 0 {
 		return raw
@@ -186,15 +186,15 @@ func moved(raw []byte, d time.Duration) []byte {
 }
 
 // encodeForEtcd encodes all objects as etcd keys and values.
-func (d *Dump) store(each func(int, func(int))) error {
-	d.restored = &spec.Restored{Keys: make([]spec.Key, len(d.stored.all)), Nodes: map[string]*corev1.NodeStatus{}}
+func (d *Dump) encodeForEtcd(each func(int, func(int))) error {
+	d.restored = &spec.RestoredState{Keys: make([]spec.KeyValue, len(d.stored.all)), Nodes: map[string]*corev1.NodeStatus{}}
 	errs := make([]error, len(d.stored.all))
 	each(len(d.stored.all), func(i int) {
 		obj := d.stored.all[i]
 		obj.SetManagedFields(nil)
 		resource := api.ResourceOf(obj)
 		value, err := api.Encode(obj)
-		d.restored.Keys[i], errs[i] = spec.Key{Name: resource.Key(obj.GetNamespace(), obj.GetName()), Value: value}, err
+		d.restored.Keys[i], errs[i] = spec.KeyValue{Name: resource.Key(obj.GetNamespace(), obj.GetName()), Value: value}, err
 	})
 	for _, err := range errs {
 		if err != nil {
@@ -205,5 +205,5 @@ func (d *Dump) store(each func(int, func(int))) error {
 		d.restored.Nodes[node.Name] = &node.Status
 	}
 	d.restored.HostPaths = d.hostPaths()
-	return d.storeCustom()
+	return d.encodeCustomResources()
 }

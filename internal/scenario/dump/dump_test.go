@@ -55,7 +55,7 @@ items:
 kind: List
 `
 
-func read(t *testing.T, texts ...string) *Dump {
+func mustRead(t *testing.T, texts ...string) *Dump {
 	t.Helper()
 	var files []File
 	for _, text := range texts {
@@ -68,8 +68,8 @@ func read(t *testing.T, texts ...string) *Dump {
 
 // TestMissingDependenciesAreSynthesized covers dumps that contain only some kinds. Without the missing objects, the
 // garbage collector would delete the pods and replacements could not start.
-func TestWhatOthersNeedIsMadeUp(t *testing.T) {
-	d := read(t, nodesAndPods)
+func TestMissingDependenciesAreSynthesized(t *testing.T) {
+	d := mustRead(t, nodesAndPods)
 	set := d.stored.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
 	assert.EqualValues(t, "r1", set.UID)
 	assert.EqualValues(t, 1, *set.Spec.Replicas)
@@ -87,7 +87,7 @@ func TestWhatOthersNeedIsMadeUp(t *testing.T) {
 // TestDeploymentKeepsItsPods checks that a missing ReplicaSet is synthesized to match its Deployment, so that the
 // Deployment does not start a rollout.
 func TestDeploymentKeepsItsPods(t *testing.T) {
-	d := read(t, nodesAndPods, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop, uid: d1},
+	d := mustRead(t, nodesAndPods, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop, uid: d1},
   spec: {replicas: 1, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}},
     spec: {containers: [{name: web, image: "web:1"}]}}}}`)
 	set := d.stored.find(api.ReplicaSets, "shop", "web-5d8c").(*appsv1.ReplicaSet)
@@ -100,10 +100,10 @@ func TestDeploymentKeepsItsPods(t *testing.T) {
 }
 
 // TestMissingNodesAreInferredFromPods checks that an inferred node is large enough for its pods.
-func TestNodesThatOnlyPodsNameAreThere(t *testing.T) {
-	d := read(t, `{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {topology.kubernetes.io/zone: b}}, spec: {
+func TestMissingNodesAreInferredFromPods(t *testing.T) {
+	d := mustRead(t, `{apiVersion: v1, kind: Pod, metadata: {name: a, labels: {topology.kubernetes.io/zone: b}}, spec: {
   nodeName: m, containers: [{name: a, image: a, resources: {requests: {cpu: "6", memory: 1Gi}}}]}}`)
-	s := &spec.Cluster{}
+	s := &spec.ClusterSpec{}
 	require.NoError(t, d.Fill(s))
 	assert.Equal(t, []spec.Worker{{Name: "m", Zone: "b"}}, s.Workers)
 	assert.Equal(t, "6", s.Restored.Nodes["m"].Allocatable.Cpu().String())
@@ -112,7 +112,7 @@ func TestNodesThatOnlyPodsNameAreThere(t *testing.T) {
 
 // TestWorkersPrefersMostCriticalNodes expects node c, which runs an entire workload, to rank above a and b, which each
 // run half of one.
-func TestNodesWithMostToLoseComeFirst(t *testing.T) {
+func TestWorkersPrefersMostCriticalNodes(t *testing.T) {
 	var pods []string
 	for name, set := range map[string]string{"a": "half", "b": "half", "c": "whole"} { // any order: the pods are sorted below
 		pods = append(pods, strings.NewReplacer("NAME", name, "SET", set).Replace(`{apiVersion: v1, kind: Pod,
@@ -121,13 +121,13 @@ func TestNodesWithMostToLoseComeFirst(t *testing.T) {
   spec: {nodeName: NAME, containers: [{name: a, image: a}]}}`))
 	}
 	slices.Sort(pods)
-	assert.Equal(t, []string{"node/c"}, read(t, strings.Join(pods, "\n---\n")).Workers(1))
+	assert.Equal(t, []string{"node/c"}, mustRead(t, strings.Join(pods, "\n---\n")).Workers(1))
 }
 
 // TestNodesBecomeMachines checks that machines keep their Nodes' zones, allocatable resources and user-defined taints.
 func TestNodesBecomeMachines(t *testing.T) {
-	d := read(t, nodesAndPods)
-	s := &spec.Cluster{}
+	d := mustRead(t, nodesAndPods)
+	s := &spec.ClusterSpec{}
 	require.NoError(t, d.Fill(s))
 	assert.Equal(t, "v1.33", s.Kubernetes)
 	assert.Equal(t, []spec.Worker{{Name: "ip-10-0-0-1.example.com", Zone: "a"}}, s.Workers)
@@ -146,8 +146,8 @@ func TestNodesBecomeMachines(t *testing.T) {
 }
 
 // TestSecretValuesAreErased checks that only a Secret's keys are kept, since pods refer to them.
-func TestNoSecretIsKept(t *testing.T) {
-	d := read(t, nodesAndPods, `{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop, annotations:
+func TestSecretValuesAreErased(t *testing.T) {
+	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: Secret, metadata: {name: login, namespace: shop, annotations:
   {kubectl.kubernetes.io/last-applied-configuration: '{"data":{"password":"aHVudGVyMg=="}}'}},
   data: {password: aHVudGVyMg==}}`)
 	found := false
@@ -161,7 +161,7 @@ func TestNoSecretIsKept(t *testing.T) {
 
 // TestReadAcceptsAllDumpFormats reads the same objects as YAML documents, as JSON, and as Lists with different
 // indentation.
-func TestFormsOfADump(t *testing.T) {
+func TestReadAcceptsAllDumpFormats(t *testing.T) {
 	const a = `{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`
 	b := strings.Replace(a, `"a"`, `"b"`, 1)
 	for name, text := range map[string]string{
@@ -180,7 +180,7 @@ Cluster info dumped to standard output
 		"kubectl cluster-info dump -o yaml": "---\napiVersion: v1\nitems:\n- metadata:\n    name: a\n- metadata:\n" +
 			"    name: b\nkind: NamespaceList\n",
 	} {
-		d := read(t, text)
+		d := mustRead(t, text)
 		assert.Equal(t, 2, d.Objects, name)
 		assert.NotNil(t, d.stored.find(api.Namespaces, "", "b"), name)
 	}
@@ -207,12 +207,12 @@ func TestFolder(t *testing.T) {
 	said := strings.Join(d.NotModelled, "\n")
 	assert.Contains(t, said, "bundle/broken.yaml:6: ")
 	assert.NotContains(t, said, "etcd.json")
-	assert.True(t, f.Wants("a/b.yml"))
-	assert.False(t, f.Wants("a/logs.txt"))
+	assert.True(t, f.Accepts("a/b.yml"))
+	assert.False(t, f.Accepts("a/logs.txt"))
 }
 
 // TestInvalidDumpReportsError checks that errors name the file and use line numbers relative to the whole file.
-func TestBadDumpIsTold(t *testing.T) {
+func TestInvalidDumpReportsError(t *testing.T) {
 	for text, want := range map[string]string{
 		"kind: Node\nmetadata: {name: a}\n": "cluster.yaml:1:1: want Kubernetes objects",
 		"- 1\n":                             "cluster.yaml:1:1: want Kubernetes objects",
@@ -224,23 +224,23 @@ func TestBadDumpIsTold(t *testing.T) {
 	}
 }
 
-func TestAWorkloadThatItsControllerCannotWorkWithIsLeftOut(t *testing.T) {
-	d := read(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: bare, namespace: shop},
+func TestUnusableWorkloadIsSkipped(t *testing.T) {
+	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: bare, namespace: shop},
   spec: {selector: {app: bare}}}`)
 	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "bare"))
 	assert.Equal(t, []string{`"replicationcontroller/shop/bare" is left out, because API servers would refuse it: ` +
 		"spec.template: Required value"}, d.LeftOut)
 }
 
-func TestAWorkloadWithTooManyPodsIsLeftOut(t *testing.T) {
-	d := read(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: huge, namespace: shop},
+func TestOversizedWorkloadIsSkipped(t *testing.T) {
+	d := mustRead(t, nodesAndPods, `{apiVersion: v1, kind: ReplicationController, metadata: {name: huge, namespace: shop},
   spec: {replicas: 999999999, template: {metadata: {labels: {app: huge}}, spec: {containers: [{name: a, image: a}]}}}}`)
 	assert.Nil(t, d.stored.find(api.ReplicationControllers, "shop", "huge"))
 	assert.Contains(t, strings.Join(d.LeftOut, "\n"), "ksim simulates at most 150000 pods")
 }
 
 func TestAJobWithoutItsUIDIsKept(t *testing.T) {
-	d := read(t, nodesAndPods, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
+	d := mustRead(t, nodesAndPods, `{apiVersion: batch/v1, kind: Job, metadata: {name: once, namespace: shop},
   spec: {selector: {matchLabels: {batch.kubernetes.io/controller-uid: u1}}, template: {
     metadata: {labels: {batch.kubernetes.io/controller-uid: u1, controller-uid: u1,
       batch.kubernetes.io/job-name: once, job-name: once}},

@@ -16,7 +16,7 @@ import (
 func (d *Dump) Workers(most int) []string {
 	var nodes []string
 	for _, node := range d.nodes {
-		if !isMaster(node) {
+		if !isControlPlane(node) {
 			nodes = append(nodes, "node/"+node.Name)
 		}
 	}
@@ -24,12 +24,12 @@ func (d *Dump) Workers(most int) []string {
 		return nodes
 	}
 	weight := map[string]float64{}
-	for _, pods := range d.replicated() {
+	for _, pods := range d.podsByWorkload() {
 		for _, pod := range pods {
 			weight["node/"+pod.Spec.NodeName] += 1 / float64(len(pods))
 		}
 	}
-	for _, pod := range d.held() {
+	for _, pod := range d.unevictablePods() {
 		weight["node/"+pod.Spec.NodeName]++
 	}
 	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(weight[b], weight[a]) })
@@ -38,9 +38,9 @@ func (d *Dump) Workers(most int) []string {
 
 // podsByWorkload returns the pods of each workload, except DaemonSets and Jobs. The groups are sorted by namespace and
 // pod name.
-func (d *Dump) replicated() [][]*corev1.Pod {
+func (d *Dump) podsByWorkload() [][]*corev1.Pod {
 	var all [][]*corev1.Pod
-	for _, pods := range d.owned { // any order: the result is sorted below
+	for _, pods := range d.podsByOwner { // any order: the result is sorted below
 		if owner := metav1.GetControllerOfNoCopy(pods[0]); owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Job" {
 			all = append(all, pods)
 		}
@@ -52,16 +52,16 @@ func (d *Dump) replicated() [][]*corev1.Pod {
 }
 
 // unevictablePods returns the pods whose PodDisruptionBudget currently allows no disruption.
-func (d *Dump) held() []*corev1.Pod {
+func (d *Dump) unevictablePods() []*corev1.Pod {
 	full := map[string][]labels.Selector{}
-	for _, budget := range each[*policyv1.PodDisruptionBudget](d.stored) {
+	for _, budget := range objectsOfType[*policyv1.PodDisruptionBudget](d.stored) {
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
 		if err == nil && budget.Status.DisruptionsAllowed == 0 {
 			full[budget.Namespace] = append(full[budget.Namespace], selector)
 		}
 	}
 	var pods []*corev1.Pod
-	for _, pod := range each[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
 		has := labels.Set(pod.Labels)
 		if slices.ContainsFunc(full[pod.Namespace], func(s labels.Selector) bool { return s.Matches(has) }) {
 			pods = append(pods, pod)
@@ -70,15 +70,15 @@ func (d *Dump) held() []*corev1.Pod {
 	return pods
 }
 
-// CriticalNodePairs returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
+// Pairs returns the pairs of workers, as "node/a,node/b", that together host all pods of a workload. Losing
 // only one node of a pair would not reveal this risk.
 func (d *Dump) Pairs() []string {
 	masters := map[string]bool{}
 	for _, node := range d.nodes {
-		masters[node.Name] = isMaster(node)
+		masters[node.Name] = isControlPlane(node)
 	}
 	var pairs []string
-	for _, pods := range d.replicated() {
+	for _, pods := range d.podsByWorkload() {
 		var nodes []string
 		for _, pod := range pods {
 			if name := pod.Spec.NodeName; !slices.Contains(nodes, name) {

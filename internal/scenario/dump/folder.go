@@ -8,38 +8,38 @@ import (
 )
 
 // fileHeaderPrefix starts the line that precedes each file in a Folder's text. The file's name follows it.
-const fileBegins = "--- # Source: "
+const fileHeaderPrefix = "--- # Source: "
 
 // Folder concatenates the files of a directory or archive into one text that can be read as a File. It handles the
 // output of "kubectl cluster-info dump --output-directory", must-gather and support bundles.
 type Folder struct{ text bytes.Buffer }
 
 // clusterStatePattern matches content that only a dump of a real cluster has: Nodes, and pods with an IP address.
-var ofCluster = regexp.MustCompile(
+var clusterStatePattern = regexp.MustCompile(
 	`(?m)["']?kind["']?\s*:\s*["']?Node(List)?["']?\s*([,}]|$)|["']?podIP["']?\s*:\s*["']?\d`)
 
 // uidPattern matches the uid field, which only objects stored by an API server have.
-var stored = regexp.MustCompile(`(?m)^\s*["']?uid["']?\s*:`)
+var uidPattern = regexp.MustCompile(`(?m)^\s*["']?uid["']?\s*:`)
 
 // IsClusterState reports whether data describes the state of a cluster: it contains Nodes or running pods, or is an
 // etcd snapshot.
-func IsState(data []byte) bool { return IsSnapshot(data) || ofCluster.Match(data) }
+func IsClusterState(data []byte) bool { return IsSnapshot(data) || clusterStatePattern.Match(data) }
 
 // IsFromAPIServer reports whether the objects in data were read from an API server, as opposed to being handwritten
 // manifests.
-func IsStored(data []byte) bool { return IsState(data) || stored.Match(data) }
+func IsFromAPIServer(data []byte) bool { return IsClusterState(data) || uidPattern.Match(data) }
 
 // Accepts reports whether a file name has an extension that may hold Kubernetes objects.
-func (f *Folder) Wants(name string) bool {
+func (f *Folder) Accepts(name string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
 }
 
 // Add appends a file to the folder's text, unless the file contains no objects from an API server.
 func (f *Folder) Add(name string, data []byte) {
-	if !IsStored(data) {
+	if !IsFromAPIServer(data) {
 		return
 	}
-	f.text.WriteString(fileBegins + name + "\n")
+	f.text.WriteString(fileHeaderPrefix + name + "\n")
 	f.text.Write(data)
 	f.text.WriteString("\n")
 }

@@ -11,14 +11,14 @@ import (
 )
 
 // defaultNodeCapacity is the capacity of a node that is known only by name. It matches ksim's default machine size.
-var usual = map[corev1.ResourceName]resource.Quantity{ // read-only
+var defaultNodeCapacity = map[corev1.ResourceName]resource.Quantity{ // read-only
 	corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("16Gi"),
 	corev1.ResourcePods: resource.MustParse("110"),
 }
 
 // inferNodes synthesizes the Nodes that pods refer to but that are missing from the files.
-func (d *Dump) inferNodes(notes *notes) {
-	pods := each[*corev1.Pod](d.stored)
+func (d *Dump) inferNodes(notes *caveatSet) {
+	pods := objectsOfType[*corev1.Pod](d.stored)
 	if len(pods) == 0 && len(d.Workloads()) > 0 {
 		notes.add("no pod is in the files, so the scheduler places all of them anew. Which pods a node runs is a guess; add "+
 			"the output of kubectl get pods -A -o yaml", "")
@@ -36,26 +36,26 @@ func (d *Dump) inferNodes(notes *notes) {
 			node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
 				corev1.LabelHostname: name, corev1.LabelOSStable: "linux", corev1.LabelArchStable: "amd64"}}}
 			node.Status.Allocatable = corev1.ResourceList{}
-			if slices.Contains(d.servers, name) {
+			if slices.Contains(d.apiServerNodes, name) {
 				node.Labels[api.LabelControlPlane] = ""
 				node.Spec.Taints = []corev1.Taint{{Key: api.LabelControlPlane, Effect: corev1.TaintEffectNoSchedule}}
 			}
 			inferred[name], d.nodes = node, append(d.nodes, node)
-			d.make(node)
+			d.addSynthesized(node)
 		}
-		fit(node, pod)
-		if ended(pod) {
+		adaptNodeToPod(node, pod)
+		if isTerminated(pod) {
 			continue
 		}
-		wants(node, corev1.ResourcePods, *resource.NewQuantity(1, resource.DecimalSI))
+		addAllocatable(node, corev1.ResourcePods, *resource.NewQuantity(1, resource.DecimalSI))
 		for i := range pod.Spec.Containers {
 			for name, wanted := range pod.Spec.Containers[i].Resources.Requests { // any order: each resource is summed independently
-				wants(node, name, wanted)
+				addAllocatable(node, name, wanted)
 			}
 		}
 	}
 	for _, node := range inferred { // any order: each node is updated independently
-		for name, least := range usual { // any order: each resource is updated independently
+		for name, least := range defaultNodeCapacity { // any order: each resource is updated independently
 			if has := node.Status.Allocatable[name]; has.Cmp(least) < 0 {
 				node.Status.Allocatable[name] = least.DeepCopy()
 			}
@@ -65,19 +65,19 @@ func (d *Dump) inferNodes(notes *notes) {
 }
 
 // addAllocatable increases a node's allocatable amount of a resource by the given quantity.
-func wants(node *corev1.Node, name corev1.ResourceName, quantity resource.Quantity) {
+func addAllocatable(node *corev1.Node, name corev1.ResourceName, quantity resource.Quantity) {
 	sum := node.Status.Allocatable[name]
 	sum.Add(quantity)
 	node.Status.Allocatable[name] = sum
 }
 
 // adaptNodeToPod adds the labels and removes the taints needed for an inferred node to admit a pod that ran on it.
-func fit(node *corev1.Node, pod *corev1.Pod) {
+func adaptNodeToPod(node *corev1.Node, pod *corev1.Pod) {
 	if zone := pod.Labels[corev1.LabelTopologyZone]; zone != "" { // pods carry their node's zone label since v1.35
 		node.Labels[corev1.LabelTopologyZone] = zone
 	}
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return api.Tolerating(pod.Spec.Tolerations, &t) == nil
+		return api.FindToleration(pod.Spec.Tolerations, &t) == nil
 	})
 	for key, value := range pod.Spec.NodeSelector { // any order: the labels are copied into a map
 		node.Labels[key] = value

@@ -15,7 +15,7 @@ import (
 )
 
 // podYAML returns the YAML of a pod whose owner is not in the dump.
-func podOf(kind, owner, name, spec string) string {
+func podYAML(kind, owner, name, spec string) string {
 	return `{apiVersion: v1, kind: Pod, metadata: {name: ` + name + `, namespace: shop, uid: ` + name + `,
   labels: {app: ` + owner + `, controller-revision-hash: old}, ownerReferences: [{apiVersion: v1, kind: ` + kind + `,
   name: ` + owner + `, uid: ` + owner + `, controller: true}]}, spec: {` + spec + `, containers: [{name: a, image: a}]},
@@ -24,11 +24,11 @@ func podOf(kind, owner, name, spec string) string {
 
 // TestMissingOwnersAreSynthesized checks that pods get their owners back. A pod without an owner would not be replaced
 // when its node is lost.
-func TestOwnersAreMadeUp(t *testing.T) {
-	d := read(t, podOf("StatefulSet", "db", "db-1", `nodeName: m,
+func TestMissingOwnersAreSynthesized(t *testing.T) {
+	d := mustRead(t, podYAML("StatefulSet", "db", "db-1", `nodeName: m,
     volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-1}}]`),
-		podOf("ReplicationController", "web", "web-x", "nodeName: m"), podOf("Job", "once", "once-x", "nodeName: m"),
-		podOf("Kafka", "queue", "queue-x", "nodeName: m"))
+		podYAML("ReplicationController", "web", "web-x", "nodeName: m"), podYAML("Job", "once", "once-x", "nodeName: m"),
+		podYAML("Kafka", "queue", "queue-x", "nodeName: m"))
 	db := d.stored.find(api.StatefulSets, "shop", "db").(*appsv1.StatefulSet)
 	assert.EqualValues(t, 2, *db.Spec.Replicas, "db-1 is the second of them")
 	assert.Empty(t, db.Spec.Template.Spec.Volumes)
@@ -46,35 +46,35 @@ func TestOwnersAreMadeUp(t *testing.T) {
 
 // TestTerminatedPodsAreNotReplaced covers OpenShift, which keeps the finished deployer pod of a ReplicationController.
 // That pod has different labels, so an owner built from the common labels would select nothing and create pods forever.
-func TestPodsThatHaveEndedAreNotReplaced(t *testing.T) {
-	over := strings.Replace(podOf("ReplicationController", "web", "web-deploy", "nodeName: m"), "Running", "Succeeded", 1)
+func TestTerminatedPodsAreNotReplaced(t *testing.T) {
+	over := strings.Replace(podYAML("ReplicationController", "web", "web-deploy", "nodeName: m"), "Running", "Succeeded", 1)
 	over = strings.Replace(over, "app: web", "deployer: web", 1)
-	d := read(t, over, podOf("ReplicationController", "web", "web-x", "nodeName: m"))
+	d := mustRead(t, over, podYAML("ReplicationController", "web", "web-x", "nodeName: m"))
 	web := d.stored.find(api.ReplicationControllers, "shop", "web").(*corev1.ReplicationController)
 	assert.Equal(t, map[string]string{"app": "web"}, web.Spec.Selector)
 	assert.EqualValues(t, 1, *web.Spec.Replicas)
-	assert.Nil(t, read(t, over).stored.find(api.ReplicationControllers, "shop", "web"))
+	assert.Nil(t, mustRead(t, over).stored.find(api.ReplicationControllers, "shop", "web"))
 }
 
 // TestInferredNodeAdmitsItsPods checks the labels and pod capacity of an inferred node, since the kubelet rejects pods
 // that do not match their node.
-func TestInferredNodeTakesItsPods(t *testing.T) {
-	d := read(t, podOf("ReplicaSet", "a", "a-x", `nodeName: m, nodeSelector: {disk: ssd}`),
-		podOf("ReplicaSet", "b", "b-x", `nodeName: m, affinity: {nodeAffinity:
+func TestInferredNodeAdmitsItsPods(t *testing.T) {
+	d := mustRead(t, podYAML("ReplicaSet", "a", "a-x", `nodeName: m, nodeSelector: {disk: ssd}`),
+		podYAML("ReplicaSet", "b", "b-x", `nodeName: m, affinity: {nodeAffinity:
   {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions:
   [{key: pool, operator: In, values: [blue, green]}, {key: gpu, operator: Exists}]}]}}}`))
 	node := d.stored.find(api.Nodes, "", "m").(*corev1.Node)
-	for _, pod := range each[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
 		assert.True(t, api.MatchesNode(&pod.Spec, node), pod.Name)
 	}
 	assert.Equal(t, "blue", node.Labels["pool"])
 
 	var many []string
 	for i := range 120 {
-		many = append(many, podOf("ReplicaSet", "a", "a-"+strings.Repeat("x", i+1), "nodeName: m"))
+		many = append(many, podYAML("ReplicaSet", "a", "a-"+strings.Repeat("x", i+1), "nodeName: m"))
 	}
-	s := &spec.Cluster{}
-	require.NoError(t, read(t, many...).Fill(s))
+	s := &spec.ClusterSpec{}
+	require.NoError(t, mustRead(t, many...).Fill(s))
 	assert.EqualValues(t, 120, s.Restored.Nodes["m"].Allocatable.Pods().Value())
 }
 
@@ -82,8 +82,8 @@ func TestInferredNodeTakesItsPods(t *testing.T) {
 // volume would attach only to the first node.
 func TestClaimOfSeveralNodesIsShared(t *testing.T) {
 	const volume = `volumes: [{name: a, persistentVolumeClaim: {claimName: files}}], nodeName: `
-	one := read(t, podOf("ReplicaSet", "a", "a-x", volume+"m"), podOf("ReplicaSet", "a", "a-y", volume+"m"))
-	two := read(t, podOf("ReplicaSet", "a", "a-x", volume+"m"), podOf("ReplicaSet", "a", "a-y", volume+"other"))
+	one := mustRead(t, podYAML("ReplicaSet", "a", "a-x", volume+"m"), podYAML("ReplicaSet", "a", "a-y", volume+"m"))
+	two := mustRead(t, podYAML("ReplicaSet", "a", "a-x", volume+"m"), podYAML("ReplicaSet", "a", "a-y", volume+"other"))
 	wanted := map[*Dump]corev1.PersistentVolumeAccessMode{one: corev1.ReadWriteOnce, two: corev1.ReadWriteMany}
 	for d, want := range wanted {
 		claim := d.stored.find(api.PersistentVolumeClaims, "shop", "files").(*corev1.PersistentVolumeClaim)
@@ -93,8 +93,8 @@ func TestClaimOfSeveralNodesIsShared(t *testing.T) {
 
 // TestReleaseIsInferredFromAPIVersions covers a dump without Nodes, where only a Deployment's old API group reveals the
 // Kubernetes release.
-func TestReleaseFollowsFromTheObjects(t *testing.T) {
-	d := read(t, podOf("ReplicaSet", "a", "a-x", "nodeName: m"),
+func TestReleaseIsInferredFromAPIVersions(t *testing.T) {
+	d := mustRead(t, podYAML("ReplicaSet", "a", "a-x", "nodeName: m"),
 		`{apiVersion: extensions/v1beta1, kind: Deployment, metadata: {name: a, namespace: shop}, spec: {replicas: 1,
   template: {metadata: {labels: {app: a}}, spec: {containers: [{name: a, image: a}]}}}}`)
 	assert.Equal(t, "v1.15", d.release.MinorVersion())

@@ -16,7 +16,7 @@ import (
 )
 
 // detectRelease returns the requested Kubernetes release or, if wanted is empty, the release of the newest kubelet.
-func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error) {
+func detectRelease(found []rawObject, wanted string, notes *caveatSet) (*api.Release, error) {
 	if wanted != "" {
 		return api.ParseRelease(wanted)
 	}
@@ -41,7 +41,7 @@ func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error
 	known := min(max(newest, api.OldestMinor), api.NewestMinor)
 	switch {
 	case newest == 0:
-		known = fitting(found)
+		known = bestFittingMinor(found)
 	case newest != known:
 		notes.add(fmt.Sprintf("the copy runs Kubernetes v1.%d, as ksim does not know v1.%d", known, newest), "")
 	}
@@ -50,7 +50,7 @@ func releaseOf(found []object, wanted string, notes *notes) (*api.Release, error
 
 // bestFittingMinor returns the newest minor release, up to ksim's default, that serves the most kinds found in the
 // files.
-func fitting(found []object) int {
+func bestFittingMinor(found []rawObject) int {
 	kinds := map[schema.GroupVersionKind]bool{}
 	for i := range found {
 		kinds[schema.FromAPIVersionAndKind(found[i].APIVersion, found[i].Kind)] = true
@@ -71,13 +71,13 @@ func fitting(found []object) int {
 }
 
 // findMachines collects the Nodes that become machines, including nodes that only pods refer to.
-func (d *Dump) findMachines(notes *notes) {
-	d.nodes = each[*corev1.Node](d.stored)
+func (d *Dump) findMachines(notes *caveatSet) {
+	d.nodes = objectsOfType[*corev1.Node](d.stored)
 	d.inferNodes(notes)
-	if d.external {
+	if d.externalEtcd {
 		notes.add("etcd does not run on nodes. The copy has three machines for it, and loses none of them", "")
 	}
-	d.managed = !slices.ContainsFunc(d.nodes, isMaster)
+	d.managed = !slices.ContainsFunc(d.nodes, isControlPlane)
 	if d.managed && len(d.nodes) > 0 {
 		notes.add("no node runs the control plane, so your provider does. The copy has three machines for it, and loses "+
 			"none of them", "")
@@ -85,7 +85,7 @@ func (d *Dump) findMachines(notes *notes) {
 }
 
 // isControlPlane reports whether a node has a control plane role label.
-func isMaster(node *corev1.Node) bool {
+func isControlPlane(node *corev1.Node) bool {
 	for _, role := range []string{"control-plane", "master", "controlplane"} {
 		if _, ok := node.Labels["node-role.kubernetes.io/"+role]; ok {
 			return true
@@ -103,24 +103,26 @@ func ZoneOf(node *corev1.Node) string {
 }
 
 // maxControlPlanes is the maximum number of control plane nodes, and so of etcd members, in a simulated cluster.
-const maxMasters = 9
+const maxControlPlanes = 9
 
 // Check returns the error that Fill would return, if any.
-func (d *Dump) Check() error { return d.Fill(&spec.Cluster{}) }
+func (d *Dump) Check() error { return d.Fill(&spec.ClusterSpec{}) }
 
-// NumNodes returns the number of nodes in the dump.
+// Nodes returns the number of nodes in the dump.
 func (d *Dump) Nodes() int { return len(d.nodes) }
 
 // NeedsMachines reports whether the dump is an etcd snapshot without Nodes, in which case the scenario must define the
 // machines.
-func (d *Dump) NeedsMachines() bool { return d.snapshot && len(d.nodes) == 0 }
+func (d *Dump) NeedsMachines() bool { return d.fromSnapshot && len(d.nodes) == 0 }
 
 // FillState sets the Kubernetes release and the initial etcd contents in a cluster spec.
-func (d *Dump) FillState(s *spec.Cluster) { s.Kubernetes, s.Restored = d.release.Name(), d.restored }
+func (d *Dump) FillState(s *spec.ClusterSpec) {
+	s.Kubernetes, s.Restored = d.release.Name(), d.restored
+}
 
 // Fill sets the machines, topology and initial state in a cluster spec. It returns an error if the dump has no nodes,
 // too many control plane nodes, or a node with a reserved name.
-func (d *Dump) Fill(s *spec.Cluster) error {
+func (d *Dump) Fill(s *spec.ClusterSpec) error {
 	if d.NeedsMachines() {
 		return errors.New("the etcd snapshot has no Nodes, and no pod that has one")
 	}
@@ -130,14 +132,14 @@ func (d *Dump) Fill(s *spec.Cluster) error {
 	}
 	d.FillState(s)
 	s.Install, s.Topology = spec.Kubeadm, spec.Stacked
-	s.Placed, s.Workers = map[spec.Role][]spec.Place{}, nil
-	var masters []spec.Place
+	s.Placements, s.Workers = map[spec.Role][]spec.MachinePlacement{}, nil
+	var masters []spec.MachinePlacement
 	for _, node := range d.nodes {
 		if strings.EqualFold(node.Name, spec.Admin) || node.Name == spec.BalancerName {
 			return fmt.Errorf("a node is called %s; that is the name of a machine that every simulated cluster has", node.Name)
 		}
-		if isMaster(node) {
-			masters = append(masters, spec.Place{Name: node.Name, Zone: ZoneOf(node)})
+		if isControlPlane(node) {
+			masters = append(masters, spec.MachinePlacement{Name: node.Name, Zone: ZoneOf(node)})
 			continue
 		}
 		s.Workers = append(s.Workers, spec.Worker{Name: node.Name, Zone: ZoneOf(node)})
@@ -152,15 +154,15 @@ func (d *Dump) Fill(s *spec.Cluster) error {
 			s.Flags = flags
 		}
 		for i := 1; i <= 3; i++ {
-			masters = append(masters, spec.Place{Name: fmt.Sprintf("managed-%d", i)})
+			masters = append(masters, spec.MachinePlacement{Name: fmt.Sprintf("managed-%d", i)})
 		}
 	}
-	if len(masters) > maxMasters {
-		return fmt.Errorf("%d nodes have the role of the control plane, want at most %d", len(masters), maxMasters)
+	if len(masters) > maxControlPlanes {
+		return fmt.Errorf("%d nodes have the role of the control plane, want at most %d", len(masters), maxControlPlanes)
 	}
-	s.ControlPlanes, s.Placed[spec.RoleControlPlane] = len(masters), masters
+	s.ControlPlanes, s.Placements[spec.RoleControlPlane] = len(masters), masters
 	switch {
-	case d.external:
+	case d.externalEtcd:
 		s.Topology, s.Etcd = spec.External, 3
 	case len(masters) == 1:
 		s.Topology = spec.Single

@@ -16,24 +16,24 @@ import (
 
 // synthesizeMissing creates the objects that others depend on but that the files lack, since most users dump only some
 // kinds.
-func (d *Dump) complete(notes *notes) {
-	d.completeOwners(notes)
-	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
-		d.completePriority(pod, notes)
-		d.completeVolumes(pod, notes)
-		d.completeEnvironment(pod)
+func (d *Dump) synthesizeMissing(notes *caveatSet) {
+	d.ensureOwners(notes)
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
+		d.ensurePriorityClass(pod, notes)
+		d.ensureVolumeSources(pod, notes)
+		d.ensureEnvSources(pod)
 		if name := pod.Spec.ServiceAccountName; name != "" && d.stored.find(api.ServiceAccounts, pod.Namespace, name) == nil {
-			d.make(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name}})
+			d.addSynthesized(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name}})
 		}
 	}
-	for _, set := range each[*appsv1.StatefulSet](d.stored) {
+	for _, set := range objectsOfType[*appsv1.StatefulSet](d.stored) {
 		for i := range set.Spec.VolumeClaimTemplates {
-			d.completeClass(set.Spec.VolumeClaimTemplates[i].Spec.StorageClassName)
+			d.ensureStorageClass(set.Spec.VolumeClaimTemplates[i].Spec.StorageClassName)
 		}
 	}
 	for _, obj := range d.objects() {
 		if name := obj.GetNamespace(); name != "" && d.stored.find(api.Namespaces, "", name) == nil {
-			d.make(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
+			d.addSynthesized(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
 				Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},
 				Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive}})
 		}
@@ -43,7 +43,7 @@ func (d *Dump) complete(notes *notes) {
 // hostPaths returns the typed hostPath volumes that pods expect to exist on their nodes.
 func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 	known := map[string]bool{}
-	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
 		for i := range pod.Spec.Volumes {
 			if v := pod.Spec.Volumes[i].HostPath; v != nil && v.Type != nil && !known[v.Path] {
 				known[v.Path] = true
@@ -55,7 +55,7 @@ func (d *Dump) hostPaths() (all []*corev1.HostPathVolumeSource) {
 }
 
 // templatePods returns one pod for each workload, built from the workload's pod template.
-func (d *Dump) templates() []*corev1.Pod {
+func (d *Dump) templatePods() []*corev1.Pod {
 	var pods []*corev1.Pod
 	made := func(owner api.Object, template *corev1.PodTemplateSpec) {
 		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(),
@@ -81,20 +81,20 @@ func (d *Dump) templates() []*corev1.Pod {
 }
 
 // addSynthesized stores an object that was not in the files, assigning it a UID if needed.
-func (d *Dump) make(obj api.Object) {
-	identify(obj)
+func (d *Dump) addSynthesized(obj api.Object) {
+	ensureUID(obj)
 	d.stored.add(obj)
 }
 
 // ensureUID gives an object a deterministic UID if it has none.
-func identify(obj api.Object) {
+func ensureUID(obj api.Object) {
 	if obj.GetUID() == "" {
 		obj.SetUID(types.UID("made-up:" + api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName())))
 	}
 }
 
 // ensurePriorityClass creates a pod's PriorityClass if it is missing. Without it, replacement pods would be rejected.
-func (d *Dump) completePriority(pod *corev1.Pod, notes *notes) {
+func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 	name := pod.Spec.PriorityClassName
 	if name == "" || strings.HasPrefix(name, "system-") || d.stored.find(api.PriorityClasses, "", name) != nil {
 		return
@@ -107,31 +107,31 @@ func (d *Dump) completePriority(pod *corev1.Pod, notes *notes) {
 		notes.add("priority classes that are not in the files (%s) have the value 0. Which pods are preempted is a guess; "+
 			"add the output of kubectl get priorityclasses -o yaml", name)
 	}
-	d.make(class)
+	d.addSynthesized(class)
 }
 
 // ensureVolumeSources creates any missing ConfigMaps, Secrets and PersistentVolumeClaims that a pod mounts.
-func (d *Dump) completeVolumes(pod *corev1.Pod, notes *notes) {
+func (d *Dump) ensureVolumeSources(pod *corev1.Pod, notes *caveatSet) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		if v.ConfigMap != nil {
-			d.completeMap(pod, v.ConfigMap.Name, keysOf(v.ConfigMap.Items))
+			d.ensureConfigMap(pod, v.ConfigMap.Name, keysOf(v.ConfigMap.Items))
 		}
 		if v.Secret != nil {
-			d.completeSecret(pod, v.Secret.SecretName, keysOf(v.Secret.Items))
+			d.ensureSecret(pod, v.Secret.SecretName, keysOf(v.Secret.Items))
 		}
 		if v.Projected != nil {
 			for _, source := range v.Projected.Sources {
 				if source.ConfigMap != nil {
-					d.completeMap(pod, source.ConfigMap.Name, keysOf(source.ConfigMap.Items))
+					d.ensureConfigMap(pod, source.ConfigMap.Name, keysOf(source.ConfigMap.Items))
 				}
 				if source.Secret != nil {
-					d.completeSecret(pod, source.Secret.Name, keysOf(source.Secret.Items))
+					d.ensureSecret(pod, source.Secret.Name, keysOf(source.Secret.Items))
 				}
 			}
 		}
 		if name, generated := api.ClaimName(pod, v); name != "" && !generated {
-			d.completeClaim(pod, name, notes)
+			d.ensureClaim(pod, name, notes)
 		}
 	}
 }
@@ -145,22 +145,22 @@ func keysOf(items []corev1.KeyToPath) []string {
 }
 
 // ensureEnvSources creates any missing ConfigMaps and Secrets that a pod's environment variables refer to.
-func (d *Dump) completeEnvironment(pod *corev1.Pod) {
+func (d *Dump) ensureEnvSources(pod *corev1.Pod) {
 	for _, list := range [][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range list {
 			for _, from := range list[i].EnvFrom {
 				if from.ConfigMapRef != nil {
-					d.completeMap(pod, from.ConfigMapRef.Name, nil)
+					d.ensureConfigMap(pod, from.ConfigMapRef.Name, nil)
 				}
 				if from.SecretRef != nil {
-					d.completeSecret(pod, from.SecretRef.Name, nil)
+					d.ensureSecret(pod, from.SecretRef.Name, nil)
 				}
 			}
 			for _, variable := range list[i].Env {
 				if from := variable.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
-					d.completeMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key})
+					d.ensureConfigMap(pod, from.ConfigMapKeyRef.Name, []string{from.ConfigMapKeyRef.Key})
 				} else if from != nil && from.SecretKeyRef != nil {
-					d.completeSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key})
+					d.ensureSecret(pod, from.SecretKeyRef.Name, []string{from.SecretKeyRef.Key})
 				}
 			}
 		}
@@ -168,33 +168,33 @@ func (d *Dump) completeEnvironment(pod *corev1.Pod) {
 }
 
 // synthesizedAnnotation marks an object that was created because the files lack it.
-const madeUp = "dump.ksim.dev/not-in-the-files"
+const synthesizedAnnotation = "dump.ksim.dev/not-in-the-files"
 
 // ensureConfigMap creates a ConfigMap with the given keys and empty values, unless the files contain it.
-func (d *Dump) completeMap(pod *corev1.Pod, name string, keys []string) {
+func (d *Dump) ensureConfigMap(pod *corev1.Pod, name string, keys []string) {
 	is, _ := d.stored.find(api.ConfigMaps, pod.Namespace, name).(*corev1.ConfigMap)
 	if is == nil {
 		is = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{madeUp: "true"}}, Data: map[string]string{}}
-		d.make(is)
+			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Data: map[string]string{}}
+		d.addSynthesized(is)
 	}
 	for _, key := range keys {
-		if is.Annotations[madeUp] != "" {
+		if is.Annotations[synthesizedAnnotation] != "" {
 			is.Data[key] = ""
 		}
 	}
 }
 
 // ensureSecret creates a Secret with the given keys and empty values, unless the files contain it.
-func (d *Dump) completeSecret(pod *corev1.Pod, name string, keys []string) {
+func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
 	is, _ := d.stored.find(api.Secrets, pod.Namespace, name).(*corev1.Secret)
 	if is == nil {
 		is = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{madeUp: "true"}}, Type: corev1.SecretTypeOpaque, Data: map[string][]byte{}}
-		d.make(is)
+			Annotations: map[string]string{synthesizedAnnotation: "true"}}, Type: corev1.SecretTypeOpaque, Data: map[string][]byte{}}
+		d.addSynthesized(is)
 	}
 	for _, key := range keys {
-		if is.Annotations[madeUp] != "" {
+		if is.Annotations[synthesizedAnnotation] != "" {
 			is.Data[key] = []byte{}
 		}
 	}
@@ -202,11 +202,11 @@ func (d *Dump) completeSecret(pod *corev1.Pod, name string, keys []string) {
 
 // ensureClaim creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
 // from the files.
-func (d *Dump) completeClaim(pod *corev1.Pod, name string, notes *notes) {
+func (d *Dump) ensureClaim(pod *corev1.Pod, name string, notes *caveatSet) {
 	claim, _ := d.stored.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
 		mode := corev1.ReadWriteOnce
-		if d.shared(pod.Namespace, name) {
+		if d.isSharedClaim(pod.Namespace, name) {
 			mode = corev1.ReadWriteMany
 		}
 		claim = &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
@@ -214,16 +214,16 @@ func (d *Dump) completeClaim(pod *corev1.Pod, name string, notes *notes) {
 			Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{mode},
 				VolumeName: "pv-of-" + pod.Namespace + "-" + name},
 			Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
-		d.make(claim)
+		d.addSynthesized(claim)
 	}
-	d.completeClass(claim.Spec.StorageClassName)
+	d.ensureStorageClass(claim.Spec.StorageClassName)
 	volume := claim.Spec.VolumeName
 	if volume == "" || d.stored.find(api.PersistentVolumes, "", volume) != nil {
 		return
 	}
 	notes.add("volumes that are not in the files (%s) can be attached to every node. A real one may be tied to its zone "+
 		"or node; add the output of kubectl get pvc,pv -A -o yaml", pod.Namespace+"/"+name)
-	d.make(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volume}, Spec: corev1.PersistentVolumeSpec{
+	d.addSynthesized(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: volume}, Spec: corev1.PersistentVolumeSpec{
 		AccessModes: claim.Spec.AccessModes, Capacity: claim.Status.Capacity, ClaimRef: api.ClaimReference(claim),
 		StorageClassName: api.ClassNameOf(claim), PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimRetain,
 		PersistentVolumeSource: corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{
@@ -232,9 +232,9 @@ func (d *Dump) completeClaim(pod *corev1.Pod, name string, notes *notes) {
 }
 
 // isSharedClaim reports whether pods on more than one node mount the claim.
-func (d *Dump) shared(namespace, claim string) bool {
+func (d *Dump) isSharedClaim(namespace, claim string) bool {
 	node := ""
-	for _, pod := range each[*corev1.Pod](d.stored) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
 		if pod.Namespace != namespace || pod.Spec.NodeName == "" {
 			continue
 		}
@@ -255,11 +255,11 @@ func (d *Dump) shared(namespace, claim string) bool {
 const provisioner = "disk.csi.ksim.dev"
 
 // ensureStorageClass creates the named StorageClass, unless the files contain it.
-func (d *Dump) completeClass(name *string) {
+func (d *Dump) ensureStorageClass(name *string) {
 	if name == nil || *name == "" || d.stored.find(api.StorageClasses, "", *name) != nil {
 		return
 	}
 	mode := storagev1.VolumeBindingWaitForFirstConsumer
-	d.make(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner,
+	d.addSynthesized(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: *name}, Provisioner: provisioner,
 		VolumeBindingMode: &mode})
 }

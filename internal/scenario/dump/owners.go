@@ -17,7 +17,7 @@ import (
 
 // ensureOwners handles objects whose owner is missing from the files, which the garbage collector would delete. Missing
 // workloads are reconstructed from their pods; other dangling owner references are removed.
-func (d *Dump) completeOwners(notes *notes) {
+func (d *Dump) ensureOwners(notes *caveatSet) {
 	there := map[types.UID]bool{}
 	for _, obj := range d.stored.all {
 		there[obj.GetUID()] = true
@@ -27,15 +27,15 @@ func (d *Dump) completeOwners(notes *notes) {
 		for _, ref := range obj.GetOwnerReferences() {
 			pod, isPod := obj.(*corev1.Pod)
 			if isPod && !there[ref.UID] {
-				if ended(pod) {
+				if isTerminated(pod) {
 					continue // a terminated pod is not replaced, so it needs no owner
 				}
-				owner := d.ownerOf(pod, ref)
+				owner := d.synthesizeOwner(pod, ref)
 				if owner == nil {
-					d.orphan(pod, ref, notes)
+					d.markOperatorOwned(pod, ref, notes)
 					continue
 				}
-				d.make(owner)
+				d.addSynthesized(owner)
 				d.keepRevision(owner)
 				there[ref.UID] = true
 			}
@@ -49,47 +49,47 @@ func (d *Dump) completeOwners(notes *notes) {
 
 // operatorAnnotation marks a pod that an operator would replace. Its value names the custom resource that owned the
 // pod.
-const operated = "dump.ksim.dev/operated-by"
+const operatorAnnotation = "dump.ksim.dev/operated-by"
 
 // OperatorOf returns the custom resource that owns a pod, such as catalogsource/NAMESPACE/NAME, or "" if there is none.
-func OperatorOf(pod *corev1.Pod) string { return pod.Annotations[operated] }
+func OperatorOf(pod *corev1.Pod) string { return pod.Annotations[operatorAnnotation] }
 
 // markOperatorOwned annotates a pod that belongs to a custom resource, and records a caveat that it will not be
 // replaced.
-func (d *Dump) orphan(pod *corev1.Pod, ref metav1.OwnerReference, notes *notes) {
+func (d *Dump) markOperatorOwned(pod *corev1.Pod, ref metav1.OwnerReference, notes *caveatSet) {
 	name := strings.ToLower(ref.Kind) + "/" + pod.Namespace + "/" + ref.Name
 	notes.add("pods of custom resources (%s) are not replaced when they are lost, as no operator runs in the copy",
 		name)
 	if pod.Annotations == nil {
 		pod.Annotations = map[string]string{}
 	}
-	pod.Annotations[operated] = name
+	pod.Annotations[operatorAnnotation] = name
 }
 
 // synthesizeOwner reconstructs the workload that owns a pod. It returns nil if the owner is not a built-in workload
 // kind or no selector can be derived.
-func (d *Dump) ownerOf(pod *corev1.Pod, ref metav1.OwnerReference) api.Object {
-	common := d.common(pod, ref.UID)
+func (d *Dump) synthesizeOwner(pod *corev1.Pod, ref metav1.OwnerReference) api.Object {
+	common := d.commonLabels(pod, ref.UID)
 	if len(common) == 0 {
 		return nil // without common labels, no selector could identify the workload's pods
 	}
 	meta := metav1.ObjectMeta{Name: ref.Name, Namespace: pod.Namespace, UID: ref.UID,
 		CreationTimestamp: pod.CreationTimestamp, Labels: common}
 	selector, template := &metav1.LabelSelector{MatchLabels: common}, templateOf(pod, common)
-	replicas := int32(len(d.owned[ref.UID]))
+	replicas := int32(len(d.podsByOwner[ref.UID]))
 	var owner api.Object
 	switch ref.Kind {
 	case "ReplicaSet":
-		owner = d.ofDeployment(pod, &appsv1.ReplicaSet{ObjectMeta: meta,
+		owner = d.matchDeployment(pod, &appsv1.ReplicaSet{ObjectMeta: meta,
 			Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: selector, Template: template}})
 	case "ReplicationController":
 		owner = &corev1.ReplicationController{ObjectMeta: meta,
 			Spec: corev1.ReplicationControllerSpec{Replicas: &replicas, Selector: common, Template: &template}}
 	case "StatefulSet":
-		owner = d.statefulSetOf(pod, &appsv1.StatefulSet{ObjectMeta: meta,
+		owner = d.completeStatefulSet(pod, &appsv1.StatefulSet{ObjectMeta: meta,
 			Spec: appsv1.StatefulSetSpec{Replicas: &replicas, Selector: selector, Template: template}})
 	case "DaemonSet":
-		owner = d.onItsNodes(&appsv1.DaemonSet{ObjectMeta: meta,
+		owner = d.pinToCurrentNodes(&appsv1.DaemonSet{ObjectMeta: meta,
 			Spec: appsv1.DaemonSetSpec{Selector: selector, Template: template}})
 	case "Job":
 		manual := true
@@ -104,7 +104,7 @@ func (d *Dump) ownerOf(pod *corev1.Pod, ref metav1.OwnerReference) api.Object {
 
 // matchDeployment makes a synthesized ReplicaSet match the template and selector of its Deployment, if the files
 // contain that Deployment.
-func (d *Dump) ofDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.ReplicaSet {
+func (d *Dump) matchDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	owner, ok := d.stored.find(api.Deployments, pod.Namespace, strings.TrimSuffix(set.Name, "-"+hash)).(*appsv1.Deployment)
 	if !ok || hash == "" {
@@ -131,8 +131,8 @@ func (d *Dump) ofDeployment(pod *corev1.Pod, set *appsv1.ReplicaSet) *appsv1.Rep
 
 // completeStatefulSet gives a synthesized StatefulSet enough replicas for its highest pod ordinal, and claim templates
 // for its pods' volumes.
-func (d *Dump) statefulSetOf(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
-	for _, other := range d.owned[set.UID] {
+func (d *Dump) completeStatefulSet(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.StatefulSet {
+	for _, other := range d.podsByOwner[set.UID] {
 		ordinal, err := strconv.Atoi(strings.TrimPrefix(other.Name, set.Name+"-"))
 		if err == nil {
 			*set.Spec.Replicas = max(*set.Spec.Replicas, int32(ordinal)+1)
@@ -153,32 +153,32 @@ func (d *Dump) statefulSetOf(pod *corev1.Pod, set *appsv1.StatefulSet) *appsv1.S
 }
 
 // pinToCurrentNodes restricts a synthesized DaemonSet to the nodes that already run one of its pods.
-func (d *Dump) onItsNodes(set *appsv1.DaemonSet) *appsv1.DaemonSet {
+func (d *Dump) pinToCurrentNodes(set *appsv1.DaemonSet) *appsv1.DaemonSet {
 	var terms []corev1.NodeSelectorTerm
-	for _, pod := range d.owned[set.UID] {
-		terms = append(terms, onNode(pod.Spec.NodeName))
+	for _, pod := range d.podsByOwner[set.UID] {
+		terms = append(terms, nodeNameTerm(pod.Spec.NodeName))
 	}
 	set.Spec.Template.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 		RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: terms}}}
 	return set
 }
 
-func onNode(name string) corev1.NodeSelectorTerm {
+func nodeNameTerm(name string) corev1.NodeSelectorTerm {
 	return corev1.NodeSelectorTerm{MatchFields: []corev1.NodeSelectorRequirement{
 		{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn, Values: []string{name}}}}
 }
 
 // controllerAddedLabels lists the labels that controllers add to pods and that are not part of the pod template.
-var podLabels = []string{appsv1.ControllerRevisionHashLabelKey, appsv1.DeprecatedTemplateGeneration,
+var controllerAddedLabels = []string{appsv1.ControllerRevisionHashLabelKey, appsv1.DeprecatedTemplateGeneration,
 	appsv1.StatefulSetPodNameLabel, appsv1.PodIndexLabel}
 
 // commonLabels returns the labels shared by all pods of an owner, excluding topology labels and labels added by
 // controllers.
-func (d *Dump) common(pod *corev1.Pod, owner types.UID) map[string]string {
+func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string {
 	labels := map[string]string{}
 	for key, value := range pod.Labels { // any order: the labels are copied into a map
-		differs := slices.ContainsFunc(d.owned[owner], func(other *corev1.Pod) bool { return other.Labels[key] != value })
-		if !differs && !strings.HasPrefix(key, "topology.kubernetes.io/") && !slices.Contains(podLabels, key) {
+		differs := slices.ContainsFunc(d.podsByOwner[owner], func(other *corev1.Pod) bool { return other.Labels[key] != value })
+		if !differs && !strings.HasPrefix(key, "topology.kubernetes.io/") && !slices.Contains(controllerAddedLabels, key) {
 			labels[key] = value
 		}
 	}

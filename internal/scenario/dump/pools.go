@@ -27,12 +27,12 @@ var poolLabels = []string{"eks.amazonaws.com/nodegroup", "cloud.google.com/gke-n
 // largest nodes comes first.
 func (d *Dump) Pools() []Pool {
 	var pools []Pool
-	keys, known := d.labelsAskedFor(), map[string]int{}
+	keys, known := d.schedulingLabelKeys(), map[string]int{}
 	for _, node := range d.nodes {
-		if Reserved(node) {
+		if IsReservedForControlPlane(node) {
 			continue
 		}
-		like, has := d.Copy(node, "", ZoneOf(node)), fwk.NewResource(node.Status.Allocatable)
+		like, has := d.CopyNode(node, "", ZoneOf(node)), fwk.NewResource(node.Status.Allocatable)
 		name := ""
 		for _, key := range poolLabels {
 			name = cmp.Or(name, node.Labels[key])
@@ -60,20 +60,20 @@ func (d *Dump) Pools() []Pool {
 }
 
 // IsReservedForControlPlane reports whether a node is a control plane node with a taint that keeps workloads off it.
-func Reserved(node *corev1.Node) bool {
-	return isMaster(node) && slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
+func IsReservedForControlPlane(node *corev1.Node) bool {
+	return isControlPlane(node) && slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return t.Effect != corev1.TaintEffectPreferNoSchedule && t.Key != corev1.TaintNodeUnschedulable
 	})
 }
 
 // schedulingLabelKeys returns the sorted node label keys that affect pod placement, excluding zone labels.
-func (d *Dump) labelsAskedFor() []string {
+func (d *Dump) schedulingLabelKeys() []string {
 	asked := map[string]bool{}
-	for _, pod := range slices.Concat(each[*corev1.Pod](d.stored), d.templates()) {
+	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.stored), d.templatePods()) {
 		for key := range pod.Spec.NodeSelector { // any order: the keys are added to a set
 			asked[key] = true
 		}
-		for _, term := range RequiredTerms(&pod.Spec) {
+		for _, term := range RequiredNodeAffinity(&pod.Spec) {
 			for _, e := range term.MatchExpressions {
 				asked[e.Key] = true
 			}
@@ -85,15 +85,15 @@ func (d *Dump) labelsAskedFor() []string {
 			asked[term.TopologyKey] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), namesZone)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(asked)), isZoneLabel)
 }
 
 // FullestNodes returns the node with the highest resource requests in each pool, as "node/NAME" or
 // "control-plane/NAME".
-func (d *Dump) Fullest() (nodes []string) {
+func (d *Dump) FullestNodes() (nodes []string) {
 	requested, features := map[string]fwk.Resource{}, fwk.FeaturesOf(d.release)
-	for _, pod := range each[*corev1.Pod](d.stored) {
-		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !ended(pod) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.stored) {
+		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !isTerminated(pod) {
 			sum.Add(&requests, 1)
 			requested[pod.Spec.NodeName] = sum
 		}
@@ -105,7 +105,7 @@ func (d *Dump) Fullest() (nodes []string) {
 			return max(float64(r.MilliCPU)/float64(max(has.MilliCPU, 1)), float64(r.Memory)/float64(max(has.Memory, 1)))
 		}
 		node := slices.MaxFunc(pool.Nodes, func(a, b *corev1.Node) int { return cmp.Compare(share(a), share(b)) })
-		if isMaster(node) {
+		if isControlPlane(node) {
 			nodes = append(nodes, "control-plane/"+node.Name)
 		} else {
 			nodes = append(nodes, "node/"+node.Name)

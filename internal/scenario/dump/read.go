@@ -23,19 +23,19 @@ type File struct {
 }
 
 // rawObject is a Kubernetes object from a file, converted to JSON but not yet decoded.
-type object struct {
-	head
+type rawObject struct {
+	objectHeader
 	raw []byte
 }
 
 // wrapError prefixes an error with the object's kind and name.
-func (o *object) failed(err error) error {
+func (o *rawObject) wrapError(err error) error {
 	key := api.Key{Namespace: o.Metadata.Namespace, Name: o.Metadata.Name}
 	return fmt.Errorf("%s %s: %w", strings.ToLower(o.Kind), key, err)
 }
 
 // objectHeader holds the fields that identify any Kubernetes object. Items is set only for a List.
-type head struct {
+type objectHeader struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Metadata   struct {
@@ -47,34 +47,34 @@ type head struct {
 }
 
 // fileChunk is a piece of a file that can be parsed independently: a YAML document or one item of a List.
-type part struct {
-	file   string
-	folder bool // true if the file came from a directory or archive
-	line   int  // zero-based line number at which the chunk starts
-	list   head // header of the List that contains the chunk, if any
-	text   []byte
-	found  []object
-	err    error
+type fileChunk struct {
+	file     string
+	inFolder bool         // true if the file came from a directory or archive
+	line     int          // zero-based line number at which the chunk starts
+	list     objectHeader // header of the List that contains the chunk, if any
+	text     []byte
+	found    []rawObject
+	err      error
 }
 
 // readAll returns the objects of all files, in order. Chunks are parsed independently through each, which may run them
 // in parallel. All parse errors are returned in one *source.Problems. Unrelated or broken files inside a directory are
 // skipped instead, and broken ones are recorded as caveats.
-func readAll(files []File, notes *notes, each func(n int, do func(i int))) ([]object, error) {
-	var parts []*part
+func readAll(files []File, notes *caveatSet, each func(n int, do func(i int))) ([]rawObject, error) {
+	var parts []*fileChunk
 	for _, f := range files {
-		parts = append(parts, split(f)...)
+		parts = append(parts, splitFile(f)...)
 	}
 	each(len(parts), func(i int) { parts[i].found, parts[i].err = parts[i].read() })
-	var all []object
+	var all []rawObject
 	var wrong source.Problems
 	for _, p := range parts {
 		all = append(all, p.found...)
-		if p.err == nil || p.folder && errors.Is(p.err, errNoObject) {
+		if p.err == nil || p.inFolder && errors.Is(p.err, errNoObject) {
 			continue
 		}
-		line, message := placeOf(p.err)
-		if p.folder {
+		line, message := parseYAMLError(p.err)
+		if p.inFolder {
 			notes.add("files that cannot be read are left out (%s)", fmt.Sprintf("%s:%d: %s", p.file, p.line+line, message))
 			continue
 		}
@@ -87,34 +87,34 @@ func readAll(files []File, notes *notes, each func(n int, do func(i int))) ([]ob
 
 // jsonStartPattern matches the start of a JSON object. It requires a quoted key, because YAML can also start with a
 // brace.
-var inJSON = regexp.MustCompile(`^\s*\{\s*"`)
+var jsonStartPattern = regexp.MustCompile(`^\s*\{\s*"`)
 
-var separator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
+var documentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
 
 // splitFile splits a file into its YAML documents, and splits Lists in kubectl's format into their items.
-func split(f File) []*part {
+func splitFile(f File) []*fileChunk {
 	data := withoutLogs(bytes.TrimPrefix(f.Data, []byte("\ufeff")))
-	if inJSON.Match(data) {
-		return []*part{{file: f.Name, text: data}}
+	if jsonStartPattern.Match(data) {
+		return []*fileChunk{{file: f.Name, text: data}}
 	}
-	var parts []*part
+	var parts []*fileChunk
 	name, folder := f.Name, false
 	start, line := 0, 0
 	cuts := [][]int{}
 	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) { // try the cheap substring test first, since files can be 60 MiB
-		cuts = separator.FindAllIndex(data, -1)
+		cuts = documentSeparator.FindAllIndex(data, -1)
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
 		document := data[start:cut[0]]
-		if items := itemsOf(document); items != nil {
+		if items := splitListItems(document); items != nil {
 			for _, p := range items {
-				parts = append(parts, &part{file: name, folder: folder, line: line + p.line, list: p.list, text: p.text})
+				parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line + p.line, list: p.list, text: p.text})
 			}
 		} else {
-			parts = append(parts, &part{file: name, folder: folder, line: line, text: document})
+			parts = append(parts, &fileChunk{file: name, inFolder: folder, line: line, text: document})
 		}
 		line += bytes.Count(data[start:cut[1]], []byte("\n"))
-		if file, begins := strings.CutPrefix(string(data[cut[0]:cut[1]]), fileBegins); begins {
+		if file, begins := strings.CutPrefix(string(data[cut[0]:cut[1]]), fileHeaderPrefix); begins {
 			name, folder, line = path.Join(f.Name, file), true, -1
 		}
 		start = cut[1]
@@ -124,9 +124,9 @@ func split(f File) []*part {
 
 // splitListItems splits a List in kubectl's YAML format, where each item starts with an unindented dash. It returns nil
 // for any other document.
-func itemsOf(document []byte) []part {
-	var items []part
-	var list head
+func splitListItems(document []byte) []fileChunk {
+	var items []fileChunk
+	var list objectHeader
 	begin, within := -1, false
 	end := func(at int) {
 		if begin >= 0 {
@@ -147,7 +147,7 @@ func itemsOf(document []byte) []part {
 				return nil // a top-level sequence that is not under "items"
 			}
 			end(at)
-			items, begin = append(items, part{line: line}), at
+			items, begin = append(items, fileChunk{line: line}), at
 		case text[0] != ' ' && text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			end(at)
 			key, value, _ := strings.Cut(strings.TrimSpace(string(text)), ":")
@@ -169,26 +169,26 @@ func itemsOf(document []byte) []part {
 }
 
 // read parses the chunk and returns its objects, expanding Lists into their items.
-func (p *part) read() ([]object, error) {
+func (p *fileChunk) read() ([]rawObject, error) {
 	text := bytes.TrimSpace(p.text)
 	if len(text) == 0 {
 		return nil, nil
 	}
-	if !inJSON.Match(text) {
+	if !jsonStartPattern.Match(text) {
 		encoded, err := yaml.YAMLToJSON(p.text)
 		if err != nil {
 			return nil, err
 		}
 		text = encoded
 	}
-	var all []object
+	var all []rawObject
 	documents := json.NewDecoder(bytes.NewReader(text))
 	for documents.More() {
 		var raw json.RawMessage
 		if err := documents.Decode(&raw); err != nil {
 			return nil, err
 		}
-		found, err := flat(raw, &p.list)
+		found, err := flattenList(raw, &p.list)
 		if err != nil {
 			return nil, err
 		}
@@ -201,12 +201,12 @@ var errNoObject = errors.New("want Kubernetes objects, as kubectl get -o yaml pr
 
 // flattenList returns the object in raw, or its items if it is a List. Items of a typed list, such as PodList, may omit
 // their kind.
-func flat(raw json.RawMessage, list *head) ([]object, error) {
+func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 	if string(raw) == "null" { // the document contains only comments
 		return nil, nil
 	}
-	one := object{raw: raw}
-	err := json.Unmarshal(raw, &one.head)
+	one := rawObject{raw: raw}
+	err := json.Unmarshal(raw, &one.objectHeader)
 	var wrong *json.UnmarshalTypeError
 	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") { // a custom resource may have its own field named "items"
 		if one.Items = nil; errors.As(err, &wrong) && wrong.Field == "items" {
@@ -226,11 +226,11 @@ func flat(raw json.RawMessage, list *head) ([]object, error) {
 		if strings.HasSuffix(one.Kind, "List") && one.Metadata.Name == "" { // an empty List
 			return nil, nil
 		}
-		return []object{one}, nil
+		return []rawObject{one}, nil
 	}
-	var all []object
+	var all []rawObject
 	for _, item := range one.Items {
-		found, err := flat(item, &one.head)
+		found, err := flattenList(item, &one.objectHeader)
 		if err != nil {
 			return nil, err
 		}
@@ -239,11 +239,11 @@ func flat(raw json.RawMessage, list *head) ([]object, error) {
 	return all, nil
 }
 
-var lineIn = regexp.MustCompile(`^(?:error converting YAML to JSON: )?yaml: (?:line (\d+): )?(.*)$`)
+var yamlErrorPattern = regexp.MustCompile(`^(?:error converting YAML to JSON: )?yaml: (?:line (\d+): )?(.*)$`)
 
 // parseYAMLError splits an error from the YAML library into a 1-based line number and a message.
-func placeOf(err error) (line int, message string) {
-	found := lineIn.FindStringSubmatch(err.Error())
+func parseYAMLError(err error) (line int, message string) {
+	found := yamlErrorPattern.FindStringSubmatch(err.Error())
 	if found == nil {
 		return 1, err.Error()
 	}

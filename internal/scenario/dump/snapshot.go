@@ -12,17 +12,17 @@ import (
 )
 
 // A Snapshot's text starts with snapshotHeader, followed by one line per caveat.
-const snapshotBegins, noteBegins = "# The objects of an etcd snapshot\n", "# "
+const snapshotHeader, caveatPrefix = "# The objects of an etcd snapshot\n", "# "
 
 // Snapshot collects the objects of an etcd snapshot into a text that can be read as a File. Secret values are erased,
 // because generated websites and sealed drills embed their scenarios' files.
 type Snapshot struct {
 	objects bytes.Buffer
-	notes   notes
+	notes   caveatSet
 }
 
 // IsSnapshot reports whether data is the text form of a Snapshot.
-func IsSnapshot(data []byte) bool { return bytes.HasPrefix(data, []byte(snapshotBegins)) }
+func IsSnapshot(data []byte) bool { return bytes.HasPrefix(data, []byte(snapshotHeader)) }
 
 // Add appends an object to the snapshot. It removes managed fields and Secret values from obj in place.
 func (s *Snapshot) Add(obj api.Object) error {
@@ -50,17 +50,17 @@ func (s *Snapshot) Len() int { return s.objects.Len() }
 
 // Text returns the snapshot's text form: a header with the caveats, followed by the objects.
 func (s *Snapshot) Text() []byte {
-	head := snapshotBegins
+	head := snapshotHeader
 	for _, note := range s.LeftOut() {
-		head += noteBegins + note + "\n"
+		head += caveatPrefix + note + "\n"
 	}
 	return slices.Concat([]byte(head), s.objects.Bytes())
 }
 
 // snapshotCaveats extracts the caveats from the header of a Snapshot's text.
-func leftOutOf(data []byte) (list []string) {
-	for line := range bytes.Lines(data[len(snapshotBegins):]) {
-		note, ok := strings.CutPrefix(string(line), noteBegins)
+func snapshotCaveats(data []byte) (list []string) {
+	for line := range bytes.Lines(data[len(snapshotHeader):]) {
+		note, ok := strings.CutPrefix(string(line), caveatPrefix)
 		if !ok {
 			break
 		}

@@ -10,53 +10,53 @@ import (
 )
 
 // objectStore holds API objects in insertion order, indexed by resource, namespace and name.
-type store struct {
-	all   []api.Object
-	known map[place]int
+type objectStore struct {
+	all        []api.Object
+	indexByKey map[storeKey]int
 }
 
 // storeKey identifies an object in an objectStore by resource, namespace and name.
-type place struct {
+type storeKey struct {
 	resource *api.Resource
 	api.Key
 }
 
-func newStore() *store { return &store{known: map[place]int{}} }
+func newObjectStore() *objectStore { return &objectStore{indexByKey: map[storeKey]int{}} }
 
-func placeOfObject(obj api.Object) place { return place{api.ResourceOf(obj), api.KeyOf(obj)} }
+func storeKeyOf(obj api.Object) storeKey { return storeKey{api.ResourceOf(obj), api.KeyOf(obj)} }
 
 // add inserts an object, replacing any existing object with the same key.
-func (s *store) add(obj api.Object) {
-	at := placeOfObject(obj)
-	if i, ok := s.known[at]; ok {
+func (s *objectStore) add(obj api.Object) {
+	at := storeKeyOf(obj)
+	if i, ok := s.indexByKey[at]; ok {
 		s.all[i] = obj
 		return
 	}
-	s.known[at] = len(s.all)
+	s.indexByKey[at] = len(s.all)
 	s.all = append(s.all, obj)
 }
 
 // find returns the named object, or nil if there is none.
-func (s *store) find(resource *api.Resource, namespace, name string) api.Object {
-	if i, ok := s.known[place{resource, api.Key{Namespace: namespace, Name: name}}]; ok {
+func (s *objectStore) find(resource *api.Resource, namespace, name string) api.Object {
+	if i, ok := s.indexByKey[storeKey{resource, api.Key{Namespace: namespace, Name: name}}]; ok {
 		return s.all[i]
 	}
 	return nil
 }
 
 // deleteFunc removes every object for which shouldDelete returns true.
-func (s *store) drop(goes func(api.Object) bool) {
-	s.all = slices.DeleteFunc(s.all, goes)
-	clear(s.known)
+func (s *objectStore) deleteFunc(shouldDelete func(api.Object) bool) {
+	s.all = slices.DeleteFunc(s.all, shouldDelete)
+	clear(s.indexByKey)
 	for i, obj := range s.all {
-		s.known[placeOfObject(obj)] = i
+		s.indexByKey[storeKeyOf(obj)] = i
 	}
 }
 
 // nodesWithStaticPod returns the nodes that run a static pod whose name has the given prefix.
-func (s *store) mirrors(prefix string) []string {
+func (s *objectStore) nodesWithStaticPod(prefix string) []string {
 	var nodes []string
-	for _, pod := range each[*corev1.Pod](s) {
+	for _, pod := range objectsOfType[*corev1.Pod](s) {
 		if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror && strings.HasPrefix(pod.Name, prefix) {
 			nodes = append(nodes, pod.Spec.NodeName)
 		}
@@ -65,7 +65,7 @@ func (s *store) mirrors(prefix string) []string {
 }
 
 // objectsOfType returns all objects of type T in the store.
-func each[T api.Object](s *store) []T {
+func objectsOfType[T api.Object](s *objectStore) []T {
 	var list []T
 	for _, obj := range s.all {
 		if one, ok := obj.(T); ok {

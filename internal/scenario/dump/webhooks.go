@@ -14,13 +14,13 @@ import (
 
 // extractWebhooks moves the webhook configurations from the stored objects to d.Webhooks. It drops webhooks that the
 // copy cannot call, since they would fail even though the real ones work.
-func (d *Dump) holdWebhooks(notes *notes) error {
+func (d *Dump) extractWebhooks(notes *caveatSet) error {
 	leftOut := func(name string, client admissionv1.WebhookClientConfig, conditions int) bool {
 		switch {
 		case conditions > 0:
 			notes.add("webhooks with matchConditions (%s) are not called: a real one whose pods are lost may block "+
 				"replacements", name)
-		case !d.serves(client.Service):
+		case !d.hasWebhookBackend(client.Service):
 			notes.add("webhooks whose Service or pods are not in the files (%s) are not called: a real one that is down may "+
 				"block replacements", name)
 		default:
@@ -30,7 +30,7 @@ func (d *Dump) holdWebhooks(notes *notes) error {
 		return true
 	}
 	var held []api.Object
-	d.stored.drop(func(obj api.Object) bool {
+	d.stored.deleteFunc(func(obj api.Object) bool {
 		meta := metav1.ObjectMeta{Name: obj.GetName(), Labels: obj.GetLabels()}
 		var left int
 		switch o := obj.(type) {
@@ -65,14 +65,14 @@ func (d *Dump) holdWebhooks(notes *notes) error {
 }
 
 // hasWebhookBackend reports whether the dump contains a webhook's Service and at least one pod behind it.
-func (d *Dump) serves(to *admissionv1.ServiceReference) bool {
+func (d *Dump) hasWebhookBackend(to *admissionv1.ServiceReference) bool {
 	if to == nil {
 		return false
 	}
 	service, found := d.stored.find(api.Services, to.Namespace, to.Name).(*corev1.Service)
 	return found && len(service.Spec.Selector) > 0 &&
-		slices.ContainsFunc(each[*corev1.Pod](d.stored), func(pod *corev1.Pod) bool {
-			return pod.Namespace == to.Namespace && !ended(pod) &&
+		slices.ContainsFunc(objectsOfType[*corev1.Pod](d.stored), func(pod *corev1.Pod) bool {
+			return pod.Namespace == to.Namespace && !isTerminated(pod) &&
 				labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
 		})
 }

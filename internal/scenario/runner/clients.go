@@ -32,7 +32,7 @@ func checkProtocols(s *scenario.Scenario) error {
 
 // Clients returns the gateway through which real clients, such as kubectl, connect to the simulated cluster. Their
 // connections originate on the admin machine.
-func (r *Run) Clients() *gateway.Clients {
+func (r *ScenarioRun) Clients() *gateway.Clients {
 	if r.clients == nil {
 		release, _ := api.ParseRelease(r.Scenario.Release()) // cannot fail: the version was validated during parsing
 		served := protocols(release, r.Cluster.Spec().ControlPlanes > 0, r.Cluster.Registry())
@@ -43,30 +43,30 @@ func (r *Run) Clients() *gateway.Clients {
 
 // Receive schedules a message from a real client as the next event. The caller must first call RunUntil with the
 // message's time.
-func (r *Run) Receive(m *gateway.Message) {
+func (r *ScenarioRun) Receive(m *gateway.Message) {
 	r.received = append(r.received, m)
-	r.Kernel.Outside(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.Clients().Receive(m) }) })
+	r.Kernel.RunExternal(func() { r.scope.At(r.Start.Add(m.At), "client", func() { r.Clients().Receive(m) }) })
 }
 
 // Received returns all messages received from real clients so far. The caller must not modify the slice.
-func (r *Run) Received() []*gateway.Message { return r.received }
+func (r *ScenarioRun) Received() []*gateway.Message { return r.received }
 
 // replay delivers recorded client messages, each at its original time.
-func (r *Run) replay(messages []*gateway.Message) {
+func (r *ScenarioRun) replay(messages []*gateway.Message) {
 	if len(messages) == 0 {
 		return
 	}
-	r.boundaries = append(r.boundaries, boundary{at: messages[0].At, fire: func(time.Duration) {
+	r.scheduled = append(r.scheduled, scheduledAction{at: messages[0].At, fire: func(time.Duration) {
 		r.Receive(messages[0])
 		r.replay(messages[1:])
 	}})
-	r.sortBoundaries()
+	r.sortScheduled()
 }
 
 // StartedSteps returns the steps and typed commands that have started, except for the first skip of them. Only their
 // name, time and command are set.
-func (r *Run) Begun(known int) (all []StepResult) {
-	for _, run := range r.steps.list[known:] {
+func (r *ScenarioRun) StartedSteps(skip int) (all []StepResult) {
+	for _, run := range r.steps.started[skip:] {
 		all = append(all, StepResult{Name: run.Name, T: run.began, Command: run.result.Command})
 	}
 	return all
@@ -74,14 +74,14 @@ func (r *Run) Begun(known int) (all []StepResult) {
 
 // RunToEnd continues an interactive session until its original scenario would have ended, and returns the result.
 // length is that scenario's duration; if it is nil, the run ends after the last step.
-func (r *Run) Conclude(length *time.Duration) (*Result, error) {
-	stepsToCome := func() bool { return !r.steps.done || r.Follows() && len(r.rest.steps) > 0 }
-	for most := r.Now() + scenario.MaxLength/2; length == nil && stepsToCome() && r.Now() < most; {
+func (r *ScenarioRun) RunToEnd(length *time.Duration) (*Result, error) {
+	stepsToCome := func() bool { return !r.steps.done || r.StepsContinue() && len(r.remaining.steps) > 0 }
+	for most := r.Now() + scenario.MaxDuration/2; length == nil && stepsToCome() && r.Now() < most; {
 		if err := r.Step(); err != nil {
 			return nil, err
 		}
 	}
-	for r.Leave(max(ptr.Deref(length, r.steps.finish)-r.Now(), 0)); !r.Ended(); {
+	for r.EndAfter(max(ptr.Deref(length, r.steps.endTime)-r.Now(), 0)); !r.Ended(); {
 		if err := r.Step(); err != nil {
 			return nil, err
 		}

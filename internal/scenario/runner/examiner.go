@@ -14,7 +14,7 @@ import (
 // programs, files, credentials, processes or clocks therefore cannot influence the grading.
 
 // probeMachine returns the machine that a probe runs on. In a drill, probes run on the examiner machine by default.
-func (r *Run) from(t *scenario.Traffic) *hardware.Machine {
+func (r *ScenarioRun) probeMachine(t *scenario.Traffic) *hardware.Machine {
 	if t.From == "" && r.examiner != nil {
 		return r.examiner
 	}
@@ -24,20 +24,20 @@ func (r *Run) from(t *scenario.Traffic) *hardware.Machine {
 // startHidden starts a drill's probe as a hidden process that uses the machine's network and power but that the learner
 // cannot reach. Its requests are scheduled from the examiner machine, so powering off the machine counts as failures
 // instead of silencing the probe.
-func (p *probe) visit(machine *hardware.Machine) {
+func (p *probe) startHidden(machine *hardware.Machine) {
 	name := "probe-" + p.spec.Name
-	p.clock = p.run.examiner.Start(name, func(*hardware.Process) { p.begin() }).Scope()
+	p.timerScope = p.run.examiner.Start(name, func(*hardware.Process) { p.begin() }).Scope()
 	start := func() {
-		p.process = machine.Visit(name, func(*hardware.Process) {})
-		p.process.Wait(p.clock, func(hardware.ExitStatus) {
-			p.lost = p.run.Kernel.Cause()
-			for _, s := range slices.Clone(p.met.shots) {
-				if s.ended == undecided {
-					p.decide(s, machine.Name+" was switched off")
+		p.process = machine.StartHidden(name, func(*hardware.Process) {})
+		p.process.Wait(p.timerScope, func(hardware.ExitStatus) {
+			p.exitCause = p.run.Kernel.Cause()
+			for _, s := range slices.Clone(p.stats.pending) {
+				if s.endedAt == inFlight {
+					p.recordOutcome(s, machine.Name+" was switched off")
 				}
 			}
-			for i := range p.objects {
-				p.objects[i].busy = false
+			for i := range p.writeTargets {
+				p.writeTargets[i].busy = false
 			}
 		})
 	}
@@ -49,10 +49,10 @@ func (p *probe) visit(machine *hardware.Machine) {
 
 // sendBlocker returns why the probe cannot send its next request, or "" if it can. A probe can be blocked only in a
 // drill.
-func (p *probe) hindered() string {
-	switch machine := p.run.from(p.spec); {
+func (p *probe) sendBlocker() string {
+	switch machine := p.run.probeMachine(p.spec); {
 	case p.process == nil || !p.process.Alive():
-		p.run.Kernel.Because(p.lost)
+		p.run.Kernel.Because(p.exitCause)
 		return machine.Name + " is off"
 	case machine.Frozen():
 		return machine.Name + " stands still"
@@ -61,7 +61,7 @@ func (p *probe) hindered() string {
 }
 
 // probeMachineName returns the name of a probe's machine for reports, or "" if it is the examiner machine.
-func (r *Run) comesFrom(t *scenario.Traffic) string {
+func (r *ScenarioRun) probeMachineName(t *scenario.Traffic) string {
 	if t.From == "" && r.examiner != nil {
 		return ""
 	}
@@ -70,7 +70,7 @@ func (r *Run) comesFrom(t *scenario.Traffic) string {
 
 // copyFilesToExaminer copies the files that the scenario and its steps created on the admin machine to the examiner
 // machine. Files that the examiner already has, such as the kubeconfig, keep their original contents.
-func (r *Run) copyFiles() {
+func (r *ScenarioRun) copyFilesToExaminer() {
 	from, to := r.Cluster.Machine(spec.Admin).Disk(), r.examiner.Disk()
 	for _, path := range from.List("/") {
 		if content, err := from.Read(path); err == nil && !to.Exists(path) && to.WriteSync(path, content) == nil {
@@ -81,8 +81,8 @@ func (r *Run) copyFiles() {
 
 // snapshotScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
 // the learner later changes the files.
-func (r *Run) keepScripts() {
-	r.scripts = map[string]map[string]program.Script{}
+func (r *ScenarioRun) snapshotScripts() {
+	r.savedScripts = map[string]map[string]program.Script{}
 	for _, m := range r.world.Machines() {
 		if m.Name == spec.Admin {
 			continue // a step that runs on the admin machine is meant to see the learner's files
@@ -94,13 +94,13 @@ func (r *Run) keepScripts() {
 				texts[path] = program.Script{Text: text, Executable: disk.Executable(path)}
 			}
 		}
-		r.scripts[m.Name] = texts
+		r.savedScripts[m.Name] = texts
 	}
 }
 
 // switchToExaminer makes the remaining steps run on the examiner machine.
-func (r *Run) examine() {
-	r.place = spec.ExaminerName
-	r.Cluster = &admin.Examination{Cluster: r.Cluster, Awaiter: judged{r.Cluster, r}, Place: r.examiner,
-		Scripts: r.scripts}
+func (r *ScenarioRun) switchToExaminer() {
+	r.defaultMachine = spec.ExaminerName
+	r.Cluster = &admin.Examination{Cluster: r.Cluster, Awaiter: awaitingCluster{r.Cluster, r}, ExaminerMachine: r.examiner,
+		Scripts: r.savedScripts}
 }

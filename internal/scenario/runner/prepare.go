@@ -30,25 +30,25 @@ import (
 
 // How long Prepare waits for the cluster to become ready, and then for the manifests' pods to run.
 const (
-	readyWithin = 15 * time.Minute
-	podsWithin  = 5 * time.Minute
+	clusterReadyTimeout = 15 * time.Minute
+	podsReadyTimeout    = 5 * time.Minute
 )
 
 // readyPollInterval is how often Prepare checks whether the cluster is ready. A heuristic: it keeps the overhead low
 // for large clusters.
-const lookEvery = 20 * time.Millisecond
+const readyPollInterval = 20 * time.Millisecond
 
 // podsPerPollInterval slows down Prepare's polling in large clusters: every this many pods add one readyPollInterval. A
 // heuristic: with fewer pods, polling costs less than the simulation itself.
-const manyPods = 1000
+const podsPerPollInterval = 1000
 
 // maxStartJitter bounds a random delay between the cluster becoming ready and the manifests being applied. Without it,
 // every run would hit the node monitor and the heartbeats in the same phase, and failure detection times would barely
 // vary. A heuristic: it equals the kubelet heartbeat period, the longest loop with which a scenario could synchronize.
-const settleWithin = 10 * time.Second
+const maxStartJitter = 10 * time.Second
 
 // writeFiles writes the scenario's files and manifests to the machines' disks.
-func (r *Run) placeFiles() error {
+func (r *ScenarioRun) writeFiles() error {
 	for _, machine := range slices.Sorted(maps.Keys(r.Scenario.Files)) {
 		files := r.Scenario.Files[machine]
 		for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -69,26 +69,26 @@ func (r *Run) placeFiles() error {
 
 // Prepare advances the run to time zero of the scenario: the cluster is ready, the manifests are applied, and each of
 // their pods is running or unschedulable. It waits at most five minutes for those pods.
-func (r *Run) Prepare() error {
+func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
-	if err := r.until(readyWithin, r.notReady); err != nil {
+	if err := r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks); err != nil {
 		return err
 	}
 	if err := r.prepareSystemPods(); err != nil {
 		return err
 	}
-	if err := r.settle(); err != nil {
+	if err := r.applyStartJitter(); err != nil {
 		return err
 	}
 	if err := r.awaitRestored(); err != nil {
 		return err
 	}
-	if r.bundle = r.Scenario.ManifestObjects(); len(r.bundle) > 0 {
-		if err := r.apply(); err != nil {
+	if r.manifestObjects = r.Scenario.ManifestObjects(); len(r.manifestObjects) > 0 {
+		if err := r.applyManifests(); err != nil {
 			return err
 		}
 		var stuck *StuckError
-		if err := r.until(podsWithin, r.podsToCome); err != nil && !errors.As(err, &stuck) {
+		if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (r *Run) Prepare() error {
 		return r.Prepare()
 	}
 	r.Start = r.Kernel.Now()
-	r.Kernel.Outside(func() {
+	r.Kernel.RunExternal(func() {
 		r.scope.Emit(
 			sim.Event{Level: sim.Story, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.summary()},
 		)
@@ -111,7 +111,7 @@ func (r *Run) Prepare() error {
 
 // waitUntilReady runs the simulation until missing returns an empty list. It returns a *StuckError if that takes longer
 // than within.
-func (r *Run) until(within time.Duration, missing func() []string) error {
+func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []string) error {
 	begin := r.Kernel.Now()
 	deadline := begin.Add(within)
 	seen, next := uint64(0), begin
@@ -129,7 +129,7 @@ func (r *Run) until(within time.Duration, missing func() []string) error {
 		}
 		if total := r.world.Changes().Total; total != seen && r.Kernel.Now() >= next {
 			// Each poll scans all pods, so poll less often when there are many.
-			seen, next = total, r.Kernel.Now().Add(lookEvery*time.Duration(1+len(r.world.Objects(api.Pods))/manyPods))
+			seen, next = total, r.Kernel.Now().Add(readyPollInterval*time.Duration(1+len(r.world.Objects(api.Pods))/podsPerPollInterval))
 			lacks = missing()
 		}
 	}
@@ -138,15 +138,15 @@ func (r *Run) until(within time.Duration, missing func() []string) error {
 
 // applyStartJitter runs the cluster for a random time of up to maxStartJitter, and then waits until it is ready again
 // if necessary.
-func (r *Run) settle() error {
-	if err := r.play(r.Kernel.Now().Add(r.Kernel.Rand("scenario").Between(0, settleWithin))); err != nil {
+func (r *ScenarioRun) applyStartJitter() error {
+	if err := r.runEventsUntil(r.Kernel.Now().Add(r.Kernel.Rand("scenario").Between(0, maxStartJitter))); err != nil {
 		return err
 	}
-	return r.until(readyWithin, r.notReady)
+	return r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks)
 }
 
 // runEventsUntil executes all simulation events up to and including the given kernel time.
-func (r *Run) play(to sim.Time) error {
+func (r *ScenarioRun) runEventsUntil(to sim.Time) error {
 	for at, more := r.Kernel.NextAt(); more && at <= to; at, more = r.Kernel.NextAt() {
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
@@ -160,33 +160,33 @@ func (r *Run) play(to sim.Time) error {
 
 // awaitClock runs the cluster until the wall-clock time that the scenario specifies as its start. If that time has
 // already passed, it restarts the simulation with a longer lead time and returns late as true.
-func (r *Run) awaitClock() (late bool, err error) {
+func (r *ScenarioRun) awaitClock() (late bool, err error) {
 	if r.Scenario.Cluster.Clock.IsZero() {
 		return false, nil
 	}
-	if now := r.Kernel.Now(); now > r.lead {
+	if now := r.Kernel.Now(); now > r.clockStart {
 		r.Kernel.Close()
-		return true, r.switchOn(scenario.BootLeadTimes[slices.IndexFunc(scenario.BootLeadTimes[:], func(l time.Duration) bool { return now < sim.Time(l) })])
+		return true, r.startSimulation(scenario.BootLeadTimes[slices.IndexFunc(scenario.BootLeadTimes[:], func(l time.Duration) bool { return now < sim.Time(l) })])
 	}
-	if err := r.play(r.lead); err != nil {
+	if err := r.runEventsUntil(r.clockStart); err != nil {
 		return false, err
 	}
-	return false, r.Kernel.RunUntil(r.lead)
+	return false, r.Kernel.RunUntil(r.clockStart)
 }
 
 // applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
 // CustomResourceDefinitions, it waits until they are established.
-func (r *Run) apply() error {
+func (r *ScenarioRun) applyManifests() error {
 	session := shell.NewSession(r.Cluster, spec.Admin)
 	var applying sim.EventID
-	r.Kernel.Outside(func() {
+	r.Kernel.RunExternal(func() {
 		applying = r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Applying", Object: "scenario/" + r.Scenario.Name,
 			Machine: spec.Admin, Component: "shell", Message: "the manifests are applied"})
 	})
 	var commands []string
 	for i, m := range r.Scenario.Bundle {
 		apply := "kubectl apply"
-		if tooLongToNote(m.Text) {
+		if needsServerSideApply(m.Text) {
 			apply += " --server-side"
 		}
 		commands = append(commands, apply+" -f '"+path.Join(scenario.ManifestDir, m.Name)+"'")
@@ -194,11 +194,11 @@ func (r *Run) apply() error {
 		if i < len(r.Scenario.Bundle)-1 && !defines {
 			continue
 		}
-		if err := r.applyPatiently(session, strings.Join(commands, " && "), applying); err != nil {
+		if err := r.applyWithRetry(session, strings.Join(commands, " && "), applying); err != nil {
 			return err
 		}
 		if commands = nil; defines {
-			if err := r.until(readyWithin, r.kindsToCome); err != nil {
+			if err := r.waitUntilReady(clusterReadyTimeout, r.pendingCRDs); err != nil {
 				return err
 			}
 		}
@@ -208,16 +208,16 @@ func (r *Run) apply() error {
 
 // webhookRetryInterval is how long to wait before reapplying manifests that failed because a webhook was not ready. The
 // value is arbitrary.
-const webhookRetry = 10 * time.Second
+const webhookRetryInterval = 10 * time.Second
 
 // applyWithRetry retries a script that fails because a webhook is not responding yet, as installation guides recommend.
-func (r *Run) applyPatiently(session *shell.Session, script string, cause sim.EventID) error {
-	for deadline := r.Kernel.Now().Add(podsWithin); ; {
-		err := r.typeIn(session, script, cause)
+func (r *ScenarioRun) applyWithRetry(session *shell.Session, script string, cause sim.EventID) error {
+	for deadline := r.Kernel.Now().Add(podsReadyTimeout); ; {
+		err := r.runSetupScript(session, script, cause)
 		if err == nil || !strings.Contains(err.Error(), "occurred: failed calling") || r.Kernel.Now() > deadline {
 			return err
 		}
-		if err := r.play(r.Kernel.Now().Add(webhookRetry)); err != nil {
+		if err := r.runEventsUntil(r.Kernel.Now().Add(webhookRetryInterval)); err != nil {
 			return err
 		}
 	}
@@ -225,35 +225,35 @@ func (r *Run) applyPatiently(session *shell.Session, script string, cause sim.Ev
 
 // maxAnnotationBytes is the maximum total size of an object's annotations (TotalAnnotationSizeLimitB in apimachinery
 // pkg/api/validation).
-const maxNoted = 256 << 10
+const maxAnnotationBytes = 256 << 10
 
 // needsServerSideApply reports whether a manifest contains an object too large for the last-applied-configuration
 // annotation of client-side apply.
-func tooLongToNote(text string) bool {
-	if len(text) < maxNoted {
+func needsServerSideApply(text string) bool {
+	if len(text) < maxAnnotationBytes {
 		return false
 	}
 	return slices.ContainsFunc(scenario.DocumentSeparator.Split(text, -1), func(document string) bool {
-		if len(document) < maxNoted {
+		if len(document) < maxAnnotationBytes {
 			return false
 		}
 		compact, err := yaml.YAMLToJSON([]byte(document))
-		return err == nil && len(compact) >= maxNoted-1000 // leave room for the annotation's key
+		return err == nil && len(compact) >= maxAnnotationBytes-1000 // leave room for the annotation's key
 	})
 }
 
 // runSetupScript runs a shell script during preparation and waits for it to finish. It returns a *RefusedError if the
 // script fails and a *StuckError if it times out.
-func (r *Run) typeIn(session *shell.Session, script string, cause sim.EventID) error {
+func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, cause sim.EventID) error {
 	var result *shell.Result
-	r.Kernel.Outside(func() {
+	r.Kernel.RunExternal(func() {
 		r.Kernel.Because(cause)
 		session.Run(script).Then(r.scope, func(done shell.Result, _ error) { result = &done })
 	})
-	deadline := r.Kernel.Now().Add(readyWithin)
+	deadline := r.Kernel.Now().Add(clusterReadyTimeout)
 	for result == nil {
 		if at, more := r.Kernel.NextAt(); !more || at > deadline {
-			return &StuckError{readyWithin, []string{strings.Join(strings.Fields(script)[:2], " ") + " has not ended"}}
+			return &StuckError{clusterReadyTimeout, []string{strings.Join(strings.Fields(script)[:2], " ") + " has not ended"}}
 		}
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
@@ -266,11 +266,11 @@ func (r *Run) typeIn(session *shell.Session, script string, cause sim.EventID) e
 }
 
 // pendingCRDs describes the CustomResourceDefinitions that are not yet established.
-func (r *Run) kindsToCome() []string {
+func (r *ScenarioRun) pendingCRDs() []string {
 	var lacks []string
 	for _, obj := range r.world.Objects(api.CustomResourceDefinitions) {
-		d, _, err := crd.Read(obj.(*unstructured.Unstructured))
-		if err == nil && !d.True(crd.Established) {
+		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
+		if err == nil && !d.IsConditionTrue(crd.Established) {
 			lacks = append(lacks, d.Name+" is not established")
 		}
 	}
@@ -279,33 +279,33 @@ func (r *Run) kindsToCome() []string {
 
 // pendingManifestPods describes a pod of the manifests that is missing or is neither running nor unschedulable. It
 // returns nil if there is none.
-func (r *Run) podsToCome() []string {
+func (r *ScenarioRun) pendingManifestPods() []string {
 	pods := r.world.Objects(api.Pods)
-	if len(pods) < r.enough { // fast path: too few pods exist in total, whoever owns them
-		return []string{r.lacking}
+	if len(pods) < r.minPodCount { // fast path: too few pods exist in total, whoever owns them
+		return []string{r.pendingPodsReason}
 	}
 	owned := r.podsByOwner(pods)
-	r.enough, r.lacking = 0, ""
-	for _, obj := range r.bundled() {
+	r.minPodCount, r.pendingPodsReason = 0, ""
+	for _, obj := range r.currentManifestObjects() {
 		tally := owned[obj.GetUID()]
-		if want := wantedPods(obj, tally); want > tally.found {
-			r.enough = max(r.enough, len(pods)+want-tally.found)
-			r.lacking = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.found, want)
-		} else if tally.waits != "" && r.lacking == "" {
-			r.lacking = "pod " + tally.waits + " does not run"
+		if want := desiredPods(obj, tally); want > tally.found {
+			r.minPodCount = max(r.minPodCount, len(pods)+want-tally.found)
+			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.found, want)
+		} else if tally.pendingPod != "" && r.pendingPodsReason == "" {
+			r.pendingPodsReason = "pod " + tally.pendingPod + " does not run"
 		}
 	}
-	if r.lacking == "" {
+	if r.pendingPodsReason == "" {
 		return nil
 	}
-	return []string{r.lacking}
+	return []string{r.pendingPodsReason}
 }
 
 // currentManifestObjects returns the manifests' objects as they are currently stored in etcd.
-func (r *Run) bundled() []api.Object {
+func (r *ScenarioRun) currentManifestObjects() []api.Object {
 	there, read := map[scenario.ObjectRef]api.Object{}, map[*api.Resource]bool{}
 	var all []api.Object
-	for _, b := range r.bundle {
+	for _, b := range r.manifestObjects {
 		if !read[b.Resource] {
 			read[b.Resource] = true
 			for _, obj := range r.world.Objects(b.Resource) {
@@ -320,29 +320,29 @@ func (r *Run) bundled() []api.Object {
 }
 
 // podCounts summarizes the existing pods of one workload.
-type podTally struct {
+type podCounts struct {
 	found         int
-	waits         string // name of a pod that is neither running nor unschedulable, if any
+	pendingPod    string // name of a pod that is neither running nor unschedulable, if any
 	unschedulable bool   // true if any of the pods is unschedulable
 }
 
 // podsByOwner counts pods by the UID of the workload that owns them, directly or through a ReplicaSet. A bare pod is
 // counted under its own UID.
-func (r *Run) podsByOwner(pods []api.Object) map[types.UID]podTally {
+func (r *ScenarioRun) podsByOwner(pods []api.Object) map[types.UID]podCounts {
 	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
 	for _, set := range r.world.Objects(api.ReplicaSets) {
 		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
 			above[set.GetUID()] = owner.UID
 		}
 	}
-	owned := map[types.UID]podTally{}
+	owned := map[types.UID]podCounts{}
 	count := func(owner types.UID, pod *corev1.Pod) {
 		tally := owned[owner]
 		tally.found++
-		if !settled(pod) {
-			tally.waits = pod.Name
+		if !isStartedOrUnschedulable(pod) {
+			tally.pendingPod = pod.Name
 		}
-		tally.unschedulable = tally.unschedulable || unschedulable(pod)
+		tally.unschedulable = tally.unschedulable || isUnschedulable(pod)
 		owned[owner] = tally
 	}
 	for _, obj := range pods {
@@ -361,7 +361,7 @@ func (r *Run) podsByOwner(pods []api.Object) map[types.UID]podTally {
 }
 
 // desiredPods returns how many pods an object in the manifests should have.
-func wantedPods(obj api.Object, tally podTally) int {
+func desiredPods(obj api.Object, tally podCounts) int {
 	switch obj := obj.(type) {
 	case *corev1.Pod:
 		return 1
@@ -387,12 +387,12 @@ func wantedPods(obj api.Object, tally podTally) int {
 	return 0
 }
 
-func settled(pod *corev1.Pod) bool {
-	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || unschedulable(pod)
+func isStartedOrUnschedulable(pod *corev1.Pod) bool {
+	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || isUnschedulable(pod)
 }
 
 // isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it.
-func unschedulable(pod *corev1.Pod) bool {
+func isUnschedulable(pod *corev1.Pod) bool {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Reason == corev1.PodReasonUnschedulable || c.Reason == corev1.PodReasonSchedulingGated
@@ -402,9 +402,9 @@ func unschedulable(pod *corev1.Pod) bool {
 }
 
 // summary returns a one-line description of the cluster's leaders at time zero.
-func (r *Run) summary() string {
+func (r *ScenarioRun) summary() string {
 	text := "etcd led by " + r.world.Etcd().Leader
-	for _, component := range condition.Components() {
+	for _, component := range condition.LeaderElectedComponents() {
 		if holder := r.world.Holder(component); holder != "" {
 			text += ", " + strings.TrimPrefix(component, "kube-") + " on " + holder
 		}

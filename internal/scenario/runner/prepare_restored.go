@@ -14,42 +14,42 @@ import (
 
 // awaitRestored waits until the pods of a cluster copied from a dump are ready or the wait times out, and then creates
 // the dump's webhooks.
-func (r *Run) awaitRestored() error {
+func (r *ScenarioRun) awaitRestored() error {
 	if r.Scenario.Dump == nil {
 		return nil
 	}
 	for _, w := range r.Scenario.Dump.Workloads() {
-		r.bundle = append(r.bundle,
+		r.manifestObjects = append(r.manifestObjects,
 			scenario.ObjectRef{Resource: api.ResourceOf(w), Namespace: w.GetNamespace(), Name: w.GetName()})
 	}
 	var stuck *StuckError
-	if err := r.until(podsWithin, r.podsToCome); err != nil && !errors.As(err, &stuck) {
+	if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
-	r.lacking, r.enough = "", 0
-	if err := r.until(podsWithin, r.notReadyPods); err != nil && !errors.As(err, &stuck) {
+	r.pendingPodsReason, r.minPodCount = "", 0
+	if err := r.waitUntilReady(podsReadyTimeout, r.notReadyPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
 	return r.restoreWebhooks()
 }
 
 // restoreWebhooks creates the copied cluster's webhook configurations, after waiting for Services to become reachable.
-func (r *Run) restoreWebhooks() error {
+func (r *ScenarioRun) restoreWebhooks() error {
 	if r.Scenario.Dump.Webhooks == nil {
 		return nil
 	}
-	if err := r.play(r.Kernel.Now().Add(servicesBegin)); err != nil {
+	if err := r.runEventsUntil(r.Kernel.Now().Add(serviceProbeDelay)); err != nil {
 		return err
 	}
 	file := path.Join(scenario.ManifestDir, "webhooks-of-the-dump.json")
 	if err := r.Cluster.Machine(spec.Admin).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
 		return err
 	}
-	return r.typeIn(shell.NewSession(r.Cluster, spec.Admin), "kubectl create -f "+file, 0)
+	return r.runSetupScript(shell.NewSession(r.Cluster, spec.Admin), "kubectl create -f "+file, 0)
 }
 
 // notReadyPods describes the first scheduled pod that is not ready yet, or returns nil if there is none.
-func (r *Run) notReadyPods() []string {
+func (r *ScenarioRun) notReadyPods() []string {
 	for _, obj := range r.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
 		over := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed

@@ -17,7 +17,7 @@ import (
 
 // unmetReadinessChecks describes what keeps the cluster from being ready. It checks, in order, for booted machines, an
 // etcd leader, ready API servers, elected component leaders and Ready nodes.
-func (r *Run) notReady() []string {
+func (r *ScenarioRun) unmetReadinessChecks() []string {
 	for _, m := range r.world.Machines() {
 		if !r.Cluster.Machine(m.Name).Booted() {
 			return []string{"the machine " + m.Name + " has not booted"}
@@ -34,8 +34,8 @@ func (r *Run) notReady() []string {
 			return []string{"the API server of " + server.Machine + " is not ready"}
 		}
 	}
-	for _, component := range condition.Components() {
-		if r.elects(component) {
+	for _, component := range condition.LeaderElectedComponents() {
+		if r.usesLeaderElection(component) {
 			if r.world.Holder(component) == "" {
 				return []string{"no instance holds the lock of " + component}
 			}
@@ -65,7 +65,7 @@ func (r *Run) notReady() []string {
 }
 
 // usesLeaderElection reports whether leader election is enabled for a component.
-func (r *Run) elects(component string) bool {
+func (r *ScenarioRun) usesLeaderElection(component string) bool {
 	for _, f := range r.Scenario.Spec.Flags[component] {
 		if f.Name == "leader-elect" && f.Value == "false" {
 			return false
@@ -76,24 +76,24 @@ func (r *Run) elects(component string) bool {
 
 // prepareSystemPods installs kubeadm's add-ons if the scenario enables them, and waits until all system pods are ready.
 // A scenario's files may prevent that, so it gives up without error after podsReadyTimeout.
-func (r *Run) prepareSystemPods() error {
+func (r *ScenarioRun) prepareSystemPods() error {
 	if r.Scenario.Spec.Addons {
 		if err := r.installAddons(); err != nil {
 			return err
 		}
 	}
 	var stuck *StuckError
-	if err := r.until(podsWithin, r.systemPodsToCome); err != nil && !errors.As(err, &stuck) {
+	if err := r.waitUntilReady(podsReadyTimeout, r.pendingSystemPods); err != nil && !errors.As(err, &stuck) {
 		return err
 	}
 	return nil
 }
 
 // installAddons runs kubeadm on the first control plane node to install CoreDNS and kube-proxy.
-func (r *Run) installAddons() error {
+func (r *ScenarioRun) installAddons() error {
 	var installing sim.EventID
 	first := r.Scenario.Spec.FirstControlPlane()
-	r.Kernel.Outside(func() {
+	r.Kernel.RunExternal(func() {
 		installing = r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Installing", Object: "scenario/" + r.Scenario.Name,
 			Machine: first, Component: "shell", Message: "kubeadm installs CoreDNS and kube-proxy"})
 	})
@@ -105,11 +105,11 @@ func (r *Run) installAddons() error {
 	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // retry, because hairpin connections through the load balancer time out
 		command = "until " + command + "; do sleep 1; done"
 	}
-	return r.typeIn(shell.NewSession(r.Cluster, first), command, installing)
+	return r.runSetupScript(shell.NewSession(r.Cluster, first), command, installing)
 }
 
 // pendingSystemPods describes the first control plane or add-on pods that are missing or not ready.
-func (r *Run) systemPodsToCome() []string {
+func (r *ScenarioRun) pendingSystemPods() []string {
 	ready := map[string]int{} // ready pod counts, keyed by pod name and by k8s-app label
 	for _, obj := range r.world.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)

@@ -24,24 +24,24 @@ const (
 	Fail = "fail"
 	// Undecided is the verdict of an expectation that was still pending when the run was stopped early, and of a run
 	// whose expectations are not checked.
-	Open = "open"
+	Undecided = "open"
 )
 
 // Result is the outcome of a scenario run. Its JSON form is the output of "ksim run -o json".
 type Result struct {
-	Scenario     string              `json:"scenario"`
-	Seed         uint64              `json:"seed"`
-	Kubernetes   string              `json:"kubernetes"`
-	Duration     Seconds             `json:"duration"`
-	Verdict      string              `json:"verdict"`
-	Digest       string              `json:"digest"`
-	Steps        []StepResult        `json:"steps"`
-	Expectations []ExpectationResult `json:"expectations"`
-	Traffic      []TrafficResult     `json:"traffic"`
-	Guidance     []Crossing          `json:"guidance,omitempty"`
-	Events       []EventResult       `json:"events"`
+	Scenario     string               `json:"scenario"`
+	Seed         uint64               `json:"seed"`
+	Kubernetes   string               `json:"kubernetes"`
+	Duration     Seconds              `json:"duration"`
+	Verdict      string               `json:"verdict"`
+	Digest       string               `json:"digest"`
+	Steps        []StepResult         `json:"steps"`
+	Expectations []ExpectationResult  `json:"expectations"`
+	Traffic      []TrafficResult      `json:"traffic"`
+	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
+	Events       []EventResult        `json:"events"`
 	// SetupError is a *StuckError or *RefusedError if the run could not start, and nil otherwise.
-	Obstacle error `json:"-"`
+	SetupError error `json:"-"`
 }
 
 // Seconds is a virtual time or duration that is encoded in JSON as a number of seconds, with microsecond precision.
@@ -67,7 +67,7 @@ func (s *Seconds) UnmarshalJSON(text []byte) error {
 }
 
 // marshalWithSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
-func inSeconds(v any) ([]byte, error) {
+func marshalWithSeconds(v any) ([]byte, error) {
 	from, seconds := reflect.ValueOf(v), reflect.TypeFor[Seconds]()
 	fields := reflect.VisibleFields(from.Type())
 	for i := range fields {
@@ -107,7 +107,7 @@ type StepResult struct {
 }
 
 // MarshalJSON encodes the step result with its times in seconds.
-func (s StepResult) MarshalJSON() ([]byte, error) { return inSeconds(s) }
+func (s StepResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(s) }
 
 // FirstLine returns the first line of the step's command.
 func (s *StepResult) FirstLine() string { return scenario.FirstLine(s.Command) }
@@ -127,11 +127,11 @@ type ExpectationResult struct {
 	T       time.Duration `json:"t"` // the scenario time at which the expectation was decided
 	Detail  string        `json:"detail"`
 	// IsMeasurement is true if T is a measured value: the time at which an "eventually" condition became true.
-	Becoming bool `json:"-"`
+	IsMeasurement bool `json:"-"`
 	// StepsStarted is the number of steps that had started when a state change decided the expectation, or 0.
-	Last int `json:"-"`
+	StepsStarted int `json:"-"`
 	// PassingValue is the suffix of Detail that only shows the value with which a condition held as expected.
-	Seen string `json:"-"`
+	PassingValue string `json:"-"`
 	// Saw describes the actual cluster state when a drill's expectation failed. It is empty if Detail already explains
 	// the failure.
 	Saw string `json:"-"`
@@ -139,55 +139,55 @@ type ExpectationResult struct {
 	// from the start or does not hold.
 	Event sim.EventID `json:"-"`
 	// IsStepFailure is true if this result reports a failed step. The same text is then in that step's Failed field.
-	OfStep bool `json:"-"`
+	IsStepFailure bool `json:"-"`
 }
 
 // MarshalJSON encodes the expectation result with its time in seconds.
-func (e ExpectationResult) MarshalJSON() ([]byte, error) { return inSeconds(e) }
+func (e ExpectationResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(e) }
 
 // Evidence returns Detail without the PassingValue suffix.
-func (e *ExpectationResult) Evidence() string { return strings.TrimSuffix(e.Detail, e.Seen) }
+func (e *ExpectationResult) Evidence() string { return strings.TrimSuffix(e.Detail, e.PassingValue) }
 
 // TrafficResult holds the request counts, latencies and outages that one probe observed.
 type TrafficResult struct {
-	Name          string        `json:"name"`
-	OK            int           `json:"ok"`
-	Failed        int           `json:"failed"`
-	Late          int           `json:"late"` // number of successful requests that took longer than LateAfter
-	LongestOutage time.Duration `json:"longestOutage"`
-	P50           time.Duration `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
-	P90           time.Duration `json:"p90"`
-	P99           time.Duration `json:"p99"`
-	Max           time.Duration `json:"max"`
-	Times         Times         `json:"-" text:"-"` // the histogram from which the percentiles are computed
-	Service       string        `json:"-"`          // the probed Service; empty for an API probe
-	API           string        `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
-	From          string        `json:"-"`          // the machine that sends the requests
-	Every         time.Duration `json:"-"`          // the interval between requests
-	LateAfter     time.Duration `json:"-"`          // how long a request may take before it counts as late
-	Spells        []Spell       `json:"-"`          // the intervals during which requests failed
+	Name          string           `json:"name"`
+	OK            int              `json:"ok"`
+	Failed        int              `json:"failed"`
+	Late          int              `json:"late"` // number of successful requests that took longer than LateAfter
+	LongestOutage time.Duration    `json:"longestOutage"`
+	P50           time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
+	P90           time.Duration    `json:"p90"`
+	P99           time.Duration    `json:"p99"`
+	Max           time.Duration    `json:"max"`
+	Latencies     LatencyHistogram `json:"-" text:"-"` // the histogram from which the percentiles are computed
+	Service       string           `json:"-"`          // the probed Service; empty for an API probe
+	API           string           `json:"-"`          // the kind of API probe: write, read, repair, schedule or heartbeat
+	From          string           `json:"-"`          // the machine that sends the requests
+	Every         time.Duration    `json:"-"`          // the interval between requests
+	LateAfter     time.Duration    `json:"-"`          // how long a request may take before it counts as late
+	Outages       []Outage         `json:"-"`          // the intervals during which requests failed
 }
 
 // MarshalJSON encodes the probe result with its times in seconds.
-func (t TrafficResult) MarshalJSON() ([]byte, error) { return inSeconds(t) }
+func (t TrafficResult) MarshalJSON() ([]byte, error) { return marshalWithSeconds(t) }
 
 // Outage is an interval during which some or all of a probe's requests failed.
-type Spell struct {
+type Outage struct {
 	From time.Duration // when the first failed request was sent
 	// To is when the first request was sent that succeeded after the outage. If Ongoing is true, the outage did not end
 	// and To is the end of the run.
 	To           time.Duration
-	Open         bool
+	Ongoing      bool
 	Sent, Failed int
-	Gap          time.Duration // the longest time between two successful requests
-	Failures     []Failure     // the kinds of failure, in order of first occurrence
-	Seconds      []Requests    // request counts for each second since From
+	LongestGap   time.Duration   // the longest time between two successful requests
+	Failures     []Failure       // the kinds of failure, in order of first occurrence
+	PerSecond    []RequestCounts // request counts for each second since From
 
-	began, ended sim.EventID // the trace events that caused the outage to start and to end
+	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
 }
 
 // RequestCounts holds how many requests a probe sent during one second, and how many of them failed.
-type Requests struct {
+type RequestCounts struct {
 	Sent, Failed uint16
 	Cause        sim.EventID // the trace event that caused the last failure
 }
@@ -200,38 +200,38 @@ type Failure struct {
 }
 
 // bucketIndex returns the index in PerSecond for the given time, or the last index if the time is later.
-func (s *Spell) second(at time.Duration) int {
-	return min(int((at-s.From)/time.Second), len(s.Seconds)-1)
+func (s *Outage) bucketIndex(at time.Duration) int {
+	return min(int((at-s.From)/time.Second), len(s.PerSecond)-1)
 }
 
 // TotalSince reports whether all requests are failing at the given time, and since when. During a partial outage
 // several consecutive requests may fail by chance, so the streak must be long enough to make that unlikely.
-func (s *Spell) Down(at time.Duration) (since time.Duration, down bool) {
+func (s *Outage) TotalSince(at time.Duration) (since time.Duration, down bool) {
 	const byChance = 0.001 // A heuristic: a false positive less than once in 15 minutes of partial outage.
 	failing := 0
-	for i := s.second(at); i >= 0; i-- {
-		if r := s.Seconds[i]; r.Sent > r.Failed {
+	for i := s.bucketIndex(at); i >= 0; i-- {
+		if r := s.PerSecond[i]; r.Sent > r.Failed {
 			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1) // the failure rate before the streak, plus 1 to smooth small samples
 			return s.From + time.Duration(i+1)*time.Second, math.Pow(share, float64(failing)) < byChance
 		}
-		failing += int(s.Seconds[i].Failed)
+		failing += int(s.PerSecond[i].Failed)
 	}
 	return s.From, true
 }
 
 // IsFailingAt reports whether any request failed shortly before or after the given time. A slow response can keep an
 // outage open long after its last failure.
-func (s *Spell) Fails(at time.Duration) bool {
+func (s *Outage) IsFailingAt(at time.Duration) bool {
 	const lately = 10 * time.Second // A heuristic: a failure this recent is still fresh in a viewer's mind.
-	_, failed := s.Between(at-lately, s.To)
+	_, failed := s.CountBetween(at-lately, s.To)
 	return failed > 0
 }
 
 // CauseAt returns the trace event that caused the last failure up to the given time, or 0 if it is unknown.
-func (s *Spell) Cause(at time.Duration) sim.EventID {
-	for i := s.second(at); i >= 0; i-- {
-		if s.Seconds[i].Failed > 0 {
-			return s.Seconds[i].Cause
+func (s *Outage) CauseAt(at time.Duration) sim.EventID {
+	for i := s.bucketIndex(at); i >= 0; i-- {
+		if s.PerSecond[i].Failed > 0 {
+			return s.PerSecond[i].Cause
 		}
 	}
 	return 0
@@ -239,9 +239,9 @@ func (s *Spell) Cause(at time.Duration) sim.EventID {
 
 // CountBetween returns how many requests were sent between two times and how many of them failed, at a granularity of
 // one second.
-func (s *Spell) Between(from, to time.Duration) (sent, failed int) {
-	for i := int(max(from-s.From, 0) / time.Second); i <= s.second(max(to, s.From)); i++ {
-		sent, failed = sent+int(s.Seconds[i].Sent), failed+int(s.Seconds[i].Failed)
+func (s *Outage) CountBetween(from, to time.Duration) (sent, failed int) {
+	for i := int(max(from-s.From, 0) / time.Second); i <= s.bucketIndex(max(to, s.From)); i++ {
+		sent, failed = sent+int(s.PerSecond[i].Sent), failed+int(s.PerSecond[i].Failed)
 	}
 	return sent, failed
 }
@@ -260,7 +260,7 @@ type EventResult struct {
 
 // EventResults converts a trace to its JSON form, with times relative to start. Unless all is set, routine events such
 // as heartbeats and Lease renewals are omitted, except where they are the cause of an included event.
-func Events(trace *sim.Trace, start sim.Time, all bool) []EventResult {
+func EventResults(trace *sim.Trace, start sim.Time, all bool) []EventResult {
 	events := trace.Events()
 	keep := make([]bool, len(events)+1)
 	for i := len(events) - 1; i >= 0; i-- { // iterate backward, because causes precede their effects
@@ -291,33 +291,33 @@ type StuckError struct {
 }
 
 func (e *StuckError) Error() string {
-	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.Duration(e.After), strings.Join(e.Missing, "; "))
+	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.FormatDuration(e.After), strings.Join(e.Missing, "; "))
 }
 
 // RefusedError reports that the cluster rejected the scenario's manifests.
-type RefusedError struct{ Said string }
+type RefusedError struct{ Stderr string }
 
-func (e *RefusedError) Error() string { return "the manifests cannot be applied: " + e.Said }
+func (e *RefusedError) Error() string { return "the manifests cannot be applied: " + e.Stderr }
 
 // SetupFailureResult converts a *StuckError or *RefusedError from Prepare into a failed Result. It returns nil for any
 // other error, which indicates a simulator failure.
-func (r *Run) GiveUp(err error) *Result {
+func (r *ScenarioRun) SetupFailureResult(err error) *Result {
 	var stuck *StuckError
 	var refused *RefusedError
 	e := ExpectationResult{Verdict: Fail}
 	switch {
 	case errors.As(err, &refused):
-		e.Name, e.Detail = "the manifests are applied", refused.Said
+		e.Name, e.Detail = "the manifests are applied", refused.Stderr
 	case errors.As(err, &stuck):
 		e.Name = "the cluster becomes ready"
-		e.Detail = fmt.Sprintf("not within %s: %s", scenario.Duration(stuck.After), strings.Join(stuck.Missing, "; "))
+		e.Detail = fmt.Sprintf("not within %s: %s", scenario.FormatDuration(stuck.After), strings.Join(stuck.Missing, "; "))
 	default:
 		return nil
 	}
-	r.Start, r.floor = r.Kernel.Now(), 0
-	result := r.result(0)
+	r.Start, r.minNow = r.Kernel.Now(), 0
+	result := r.newResult(0)
 	result.Verdict = Fail
-	result.Obstacle = err
+	result.SetupError = err
 	result.Expectations = append(result.Expectations, e)
 	return result
 }

@@ -11,7 +11,7 @@ import (
 
 // An answer must be backed by the run: a choice is correct only if its expectation passed, and a measured time counts
 // from the start of the question's step.
-func TestAnswersAreThoseThatTheRunShows(t *testing.T) {
+func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 	run := &Result{
 		Steps: []StepResult{{Name: "crash", T: time.Minute}, {Name: "return", T: 8 * time.Minute}},
 		Expectations: []ExpectationResult{{Name: "noticed", Verdict: Pass, T: 110250 * time.Millisecond},

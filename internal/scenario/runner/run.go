@@ -23,7 +23,7 @@ import (
 
 // Builder creates a cluster in the given kernel, with all machines powered on at virtual time 0. It returns an error if
 // the spec cannot be built.
-type Builder func(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error)
+type Builder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error)
 
 // Options configures how a scenario is run.
 type Options struct {
@@ -34,16 +34,16 @@ type Options struct {
 	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool
 	// OmitEvents leaves the trace events out of the Result.
-	Quiet bool
+	OmitEvents bool
 	// AllEvents includes every trace event in the Result, even routine ones.
 	AllEvents bool
 	// TraceCauses records, for each expectation, the trace event that made its condition true.
-	Causes bool
+	TraceCauses bool
 	// WithExaminer adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
 	// steps of a Phase that sets OnExaminer.
-	Examined bool
+	WithExaminer bool
 	// OnProbeResult, if set, is called for each probe request once its outcome is known.
-	Probed func(name string, sent, took time.Duration, ok bool)
+	OnProbeResult func(name string, sent, took time.Duration, ok bool)
 }
 
 // ErrInterrupted is returned when Options.Progress aborts a run.
@@ -51,55 +51,55 @@ var ErrInterrupted = errors.New("interrupted")
 
 // ScenarioRun is one execution of a scenario. Its methods advance the simulation step by step; Execute runs it to
 // completion.
-type Run struct {
+type ScenarioRun struct {
 	Scenario *scenario.Scenario
 	Kernel   *sim.Kernel
 	Cluster  shell.Cluster
 	Start    sim.Time // the kernel time of the scenario's time zero; valid once Prepare has returned
 	Seed     uint64
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
-	Watch func(now sim.Time)
+	AfterEvent func(now sim.Time)
 
-	options    Options
-	scope      *sim.Scope
-	world      truth.World
-	language   *condition.Language
-	observer   *condition.Observer
-	judge      *condition.Observer // evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
-	trackers   []*tracker
-	boundaries []boundary // pending actions, sorted by time
-	steps      *sequence
-	rest       *rest // the steps set aside when the user first typed a command; nil until then
-	probes     []*probe
-	sessions   map[string]*shell.Session
-	examiner   *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
-	scripts    map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
-	place      string                               // the machine for steps that do not specify one
-	seen       uint64                               // the value of Changes.Total when conditions were last evaluated
-	latest     moment                               // the most recent state change; tracked only with Options.TraceCauses
-	clocked    bool                                 // true if any expectation reads the scenario time t
-	floor      time.Duration
-	counted    int
-	later      bool // true once StartPhase has begun a later phase of the run
-	bundle     []scenario.ObjectRef
-	lead       sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
-	lacking    string           // during Prepare, why the manifests' pods are not ready yet
-	enough     int              // the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
-	clients    *gateway.Clients // the gateway for real clients; nil until first needed
-	received   []*gateway.Message
-	awaited    []*awaited // shell commands that are waiting for a condition
+	options             Options
+	scope               *sim.Scope
+	world               truth.World
+	language            *condition.Language
+	observer            *condition.Observer
+	expectationObserver *condition.Observer // evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
+	trackers            []*expectationTracker
+	scheduled           []scheduledAction // pending actions, sorted by time
+	steps               *stepSequence
+	remaining           *remainingSteps // the steps set aside when the user first typed a command; nil until then
+	probes              []*probe
+	sessions            map[string]*shell.Session
+	examiner            *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
+	savedScripts        map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
+	defaultMachine      string                               // the machine for steps that do not specify one
+	lastChangeTotal     uint64                               // the value of Changes.Total when conditions were last evaluated
+	latestChange        stateChange                          // the most recent state change; tracked only with Options.TraceCauses
+	usesTime            bool                                 // true if any expectation reads the scenario time t
+	minNow              time.Duration
+	eventCount          int
+	inLaterPhase        bool // true once StartPhase has begun a later phase of the run
+	manifestObjects     []scenario.ObjectRef
+	clockStart          sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
+	pendingPodsReason   string           // during Prepare, why the manifests' pods are not ready yet
+	minPodCount         int              // the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
+	clients             *gateway.Clients // the gateway for real clients; nil until first needed
+	received            []*gateway.Message
+	waiters             []*conditionWaiter // shell commands that are waiting for a condition
 }
 
 // Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
 // the scenario could not run or the simulator failed. The returned run's kernel is closed but can still be inspected.
-func Play(s *scenario.Scenario, options Options) (*Run, *Result, error) {
+func Execute(s *scenario.Scenario, options Options) (*ScenarioRun, *Result, error) {
 	r, err := NewRun(s, options)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer r.Kernel.Close()
 	if err := r.Prepare(); err != nil {
-		if result := r.GiveUp(err); result != nil {
+		if result := r.SetupFailureResult(err); result != nil {
 			return r, result, nil
 		}
 		return r, nil, err
@@ -114,8 +114,8 @@ func Play(s *scenario.Scenario, options Options) (*Run, *Result, error) {
 
 // NewRun builds the cluster and writes the scenario's files to its machines. It does not execute any events; call
 // Prepare next.
-func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
-	seed := s.OwnSeed()
+func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
+	seed := s.DefaultSeed()
 	if options.Seed != nil {
 		seed = *options.Seed
 	}
@@ -130,12 +130,12 @@ func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
 	if build == nil {
 		build = Build
 	}
-	if options.Examined {
+	if options.WithExaminer {
 		s = s.WithExaminer()
 	}
 	options.Build = build
-	r := &Run{Scenario: s, Seed: seed, options: options, place: spec.Admin}
-	if err := r.switchOn(scenario.BootLeadTimes[0]); err != nil {
+	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.Admin}
+	if err := r.startSimulation(scenario.BootLeadTimes[0]); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -143,12 +143,12 @@ func NewRun(s *scenario.Scenario, options Options) (*Run, error) {
 
 // startSimulation creates a new kernel and cluster. If the scenario sets a clock, the machines are powered on lead
 // before that time.
-func (r *Run) switchOn(lead time.Duration) (err error) {
+func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	s, k := r.Scenario, sim.New(r.Seed)
 	if clock := s.Cluster.Clock; !clock.IsZero() {
-		k.Dated(clock.Add(-lead))
+		k.SetEpoch(clock.Add(-lead))
 	}
-	r.Kernel, r.lead, r.sessions, r.trackers, r.boundaries = k, sim.Time(lead), map[string]*shell.Session{}, nil, nil
+	r.Kernel, r.clockStart, r.sessions, r.trackers, r.scheduled = k, sim.Time(lead), map[string]*shell.Session{}, nil, nil
 	r.scope = k.Root().Child("scenario").Label("", "scenario")
 	k.Because(r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Starting", Object: "scenario/" + s.Name,
 		Message: "all machines are powered on"}))
@@ -158,90 +158,90 @@ func (r *Run) switchOn(lead time.Duration) (err error) {
 	if installed, ok := r.Cluster.(interface{ Examiner() *hardware.Machine }); ok {
 		r.examiner = installed.Examiner()
 	}
-	r.Cluster = judged{r.Cluster, r}
+	r.Cluster = awaitingCluster{r.Cluster, r}
 	r.world = r.Cluster.World()
-	if err := r.placeFiles(); err != nil {
+	if err := r.writeFiles(); err != nil {
 		return err
 	}
-	return r.bind()
+	return r.bindConditions()
 }
 
 // bindConditions creates the CEL environment for this run and compiles the expectations.
-func (r *Run) bind() error {
+func (r *ScenarioRun) bindConditions() error {
 	r.language = condition.New(r.Scenario.ConditionNames())
 	r.observer = r.language.Bind(&condition.Observer{World: r.world, Now: r.Now, Traffic: r.trafficViews})
-	if r.judge = r.observer; r.options.Examined {
-		r.judge = r.language.Bind(&condition.Observer{World: condition.Proven(r.world, r.Kernel), Now: r.Now,
+	if r.expectationObserver = r.observer; r.options.WithExaminer {
+		r.expectationObserver = r.language.Bind(&condition.Observer{World: condition.VerifiedWorld(r.world, r.Kernel), Now: r.Now,
 			Traffic: r.trafficViews})
 	}
-	return r.plan()
+	return r.initPhase()
 }
 
 // initPhase sets up the expectation trackers and the step sequence of the current phase.
-func (r *Run) plan() error {
+func (r *ScenarioRun) initPhase() error {
 	expect := r.Scenario.Expect
 	for i := range expect {
 		if err := r.track(&expect[i]); err != nil {
 			return err
 		}
 	}
-	r.sortBoundaries()
-	r.steps = &sequence{run: r}
+	r.sortScheduled()
+	r.steps = &stepSequence{run: r}
 	return nil
 }
 
-func (r *Run) sortBoundaries() {
-	slices.SortStableFunc(r.boundaries, func(a, b boundary) int {
+func (r *ScenarioRun) sortScheduled() {
+	slices.SortStableFunc(r.scheduled, func(a, b scheduledAction) int {
 		return cmp.Or(
 			cmp.Compare(a.at, b.at),
-			map[bool]int{true: -1, false: 1}[a.before]-map[bool]int{true: -1, false: 1}[b.before],
+			map[bool]int{true: -1, false: 1}[a.beforeEvents]-map[bool]int{true: -1, false: 1}[b.beforeEvents],
 		)
 	})
 }
 
 // begin starts the steps and the evaluation of expectations, at time zero of the current phase.
-func (r *Run) begin() {
-	r.steps.begin()
-	r.look()
+func (r *ScenarioRun) begin() {
+	r.steps.scheduleNext()
+	r.evaluateConditions()
 	for _, t := range r.trackers {
-		r.expect(t.cond)
-		if t.open && !t.decided {
-			t.look(r.judge, 0)
+		r.scheduleBreakpoints(t.cond)
+		if t.active && !t.decided {
+			t.update(r.expectationObserver, 0)
 		}
 	}
 }
 
-func (r *Run) track(e *scenario.Expectation) error {
-	t, err := newTracker(e, r.language)
+func (r *ScenarioRun) track(e *scenario.Expectation) error {
+	t, err := newExpectationTracker(e, r.language)
 	if err != nil {
 		return err
 	}
-	r.clocked = r.clocked || t.cond.Clock
-	if r.options.Examined {
-		t.saw = func() string { return r.judge.Saw(t.cond) }
+	r.usesTime = r.usesTime || t.cond.UsesTime
+	if r.options.WithExaminer {
+		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
 	r.trackers = append(r.trackers, t)
-	r.boundaries = append(r.boundaries, t.boundaries(r.judge)...)
+	r.scheduled = append(r.scheduled, t.windowActions(r.expectationObserver)...)
 	return nil
 }
 
 // Now returns the virtual time since the scenario started.
-func (r *Run) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.floor) }
+func (r *ScenarioRun) Now() time.Duration { return max(r.Kernel.Now().Sub(r.Start), r.minNow) }
 
 // Ended reports whether the run has reached its end.
-func (r *Run) Ended() bool {
-	if len(r.boundaries) > 0 {
+func (r *ScenarioRun) Ended() bool {
+	if len(r.scheduled) > 0 {
 		return false
 	}
 	end, known := r.End()
-	return known && r.floor >= end
+	return known && r.minNow >= end
 }
 
 // End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
 // set.
-func (r *Run) End() (end time.Duration, known bool) {
+func (r *ScenarioRun) End() (end time.Duration, known bool) {
 	if end, known = r.steps.end(); !known && !r.Scenario.OpenEnded {
-		end, known = scenario.MaxLength, true // upper bound while steps are still waiting
+		end, known = scenario.MaxDuration, true // upper bound while steps are still waiting
 	}
 	if until := r.options.Until; until > 0 && (!known || until < end) {
 		return until, true
@@ -250,99 +250,99 @@ func (r *Run) End() (end time.Duration, known bool) {
 }
 
 // Step executes one simulation event or one scheduled action, such as opening or closing an expectation's window.
-func (r *Run) Step() error {
+func (r *ScenarioRun) Step() error {
 	at, more := r.Kernel.NextAt()
 	next := at.Sub(r.Start)
-	if r.rest != nil && r.follow(next, more) {
+	if r.remaining != nil && r.startRemainingStep(next, more) {
 		return nil
 	}
 	end, known := r.End()
-	if len(r.boundaries) > 0 {
-		b := r.boundaries[0]
+	if len(r.scheduled) > 0 {
+		b := r.scheduled[0]
 		if known && b.at > end {
-			r.boundaries = nil
+			r.scheduled = nil
 			return nil
 		}
 		first := b.at
 		if more {
 			first = min(next, first)
 		}
-		if r.steps.interrupts(first, true, end, known) {
+		if r.steps.interruptIfDue(first, true, end, known) {
 			return nil
 		}
-		if !more || next > b.at || b.before && next >= b.at {
-			r.boundaries = r.boundaries[1:]
-			r.floor = max(r.floor, b.at)
+		if !more || next > b.at || b.beforeEvents && next >= b.at {
+			r.scheduled = r.scheduled[1:]
+			r.minNow = max(r.minNow, b.at)
 			b.fire(r.Now())
 			return nil
 		}
 	}
-	if r.steps.interrupts(next, more, end, known) {
+	if r.steps.interruptIfDue(next, more, end, known) {
 		return nil
 	}
 	if known && (!more || next > end) {
-		r.boundaries, r.floor = nil, max(r.floor, end)
+		r.scheduled, r.minNow = nil, max(r.minNow, end)
 		return nil
 	}
 	if !more {
 		return fmt.Errorf("nothing more can happen at %s, and the scenario has not ended", r.Kernel.Now())
 	}
-	return r.event()
+	return r.runNextEvent()
 }
 
 // runNextEvent executes the next simulation event and reevaluates the conditions that it affects.
-func (r *Run) event() error {
+func (r *ScenarioRun) runNextEvent() error {
 	events := 0
-	if r.options.Causes {
+	if r.options.TraceCauses {
 		events = r.Kernel.Trace().Len()
 	}
 	if _, err := r.Kernel.Step(); err != nil {
 		return err
 	}
-	if r.options.Causes {
-		r.latest.event = told(r.Kernel, events)
+	if r.options.TraceCauses {
+		r.latestChange.event = mainEventOfStep(r.Kernel, events)
 	}
-	if r.Watch != nil {
-		r.Watch(r.Kernel.Now())
+	if r.AfterEvent != nil {
+		r.AfterEvent(r.Kernel.Now())
 	}
-	r.look()
+	r.evaluateConditions()
 	return r.progress()
 }
 
 // evaluateConditions reevaluates the conditions that the last event may have affected.
-func (r *Run) look() {
+func (r *ScenarioRun) evaluateConditions() {
 	total := r.world.Changes().Total
-	if total == r.seen && !r.clocked && r.steps.waiting == nil && len(r.awaited) == 0 {
+	if total == r.lastChangeTotal && !r.usesTime && r.steps.waiting == nil && len(r.waiters) == 0 {
 		return
 	}
-	changed := total != r.seen
-	r.seen = total
-	r.judge.World.Changes() // called for its side effect: a verified world records when objects first appear
+	changed := total != r.lastChangeTotal
+	r.lastChangeTotal = total
+	r.expectationObserver.World.Changes() // called for its side effect: a verified world records when objects first appear
 	now := r.Now()
-	if r.options.Causes {
-		r.latest.writes(r.world.Etcd().Revision)
+	if r.options.TraceCauses {
+		r.latestChange.updateRevision(r.world.Etcd().Revision)
 	}
 	for _, t := range r.trackers {
 		undecided := !t.decided
-		if t.open && !t.decided && (changed || t.cond.Clock) {
-			if t.look(r.judge, now); t.decided && len(r.steps.list) > 0 {
-				t.result.Last = len(r.steps.list)
+		if t.active && !t.decided && (changed || t.cond.UsesTime) {
+			if t.update(r.expectationObserver, now); t.decided && len(r.steps.started) > 0 {
+				t.result.StepsStarted = len(r.steps.started)
 			}
 		}
-		if r.options.Causes && changed && undecided {
-			t.follow(r.judge, r.latest)
+		if r.options.TraceCauses && changed && undecided {
+			t.trackCause(r.expectationObserver, r.latestChange)
 		}
 	}
-	r.steps.look(changed)
-	if len(r.awaited) > 0 {
-		r.lookForAwaited(changed)
+	r.steps.checkWaiting(changed)
+	if len(r.waiters) > 0 {
+		r.wakeWaiters(changed)
 	}
 }
 
 // scheduleBreakpoints schedules a no-op event for each time at which the clock alone may change a condition's result.
-func (r *Run) expect(cond *condition.Condition) {
-	r.Kernel.Outside(func() {
-		for _, at := range cond.Moments {
+func (r *ScenarioRun) scheduleBreakpoints(cond *condition.Condition) {
+	r.Kernel.RunExternal(func() {
+		for _, at := range cond.Breakpoints {
 			if at > r.Now() {
 				r.scope.At(r.Start.Add(at), "clock", func() {})
 			}
@@ -350,12 +350,12 @@ func (r *Run) expect(cond *condition.Condition) {
 	})
 }
 
-func (r *Run) progress() error {
+func (r *ScenarioRun) progress() error {
 	const every = 1024 // A heuristic: frequent enough to feel responsive, and rare enough to cost nothing.
 	if r.options.Progress == nil {
 		return nil
 	}
-	if r.counted++; r.counted%every != 0 {
+	if r.eventCount++; r.eventCount%every != 0 {
 		return nil
 	}
 	if !r.options.Progress(r.Kernel.Now().Sub(r.Start)) {
@@ -365,7 +365,7 @@ func (r *Run) progress() error {
 }
 
 // Session returns the shell session on a machine, creating it on first use.
-func (r *Run) Session(machine string) *shell.Session {
+func (r *ScenarioRun) Session(machine string) *shell.Session {
 	s := r.sessions[machine]
 	if s == nil {
 		s = shell.NewSession(r.Cluster, machine)
@@ -375,7 +375,7 @@ func (r *Run) Session(machine string) *shell.Session {
 }
 
 // newResult returns a passing Result with the run's metadata and events, but no steps, expectations or traffic yet.
-func (r *Run) result(end time.Duration) *Result {
+func (r *ScenarioRun) newResult(end time.Duration) *Result {
 	result := &Result{
 		Scenario:     r.Scenario.Name,
 		Seed:         r.Seed,
@@ -386,41 +386,41 @@ func (r *Run) result(end time.Duration) *Result {
 		Expectations: []ExpectationResult{},
 		Traffic:      []TrafficResult{},
 		Events:       []EventResult{},
-		Guidance:     Guidance(r.Scenario.Spec),
+		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
 	}
-	if !r.options.Quiet {
-		result.Events = Events(r.Kernel.Trace(), r.Start, r.options.AllEvents)
+	if !r.options.OmitEvents {
+		result.Events = EventResults(r.Kernel.Trace(), r.Start, r.options.AllEvents)
 	}
 	return result
 }
 
 // Finish decides all pending expectations and returns the run's Result.
-func (r *Run) Finish() *Result {
+func (r *ScenarioRun) Finish() *Result {
 	end, _ := r.End()
 	_, natural := r.steps.end()
 	early := r.options.Until > 0 && (!natural || func() bool { e, _ := r.steps.end(); return r.options.Until < e }())
-	result := r.result(end)
+	result := r.newResult(end)
 	result.Steps = r.steps.results()
 	for _, t := range r.trackers {
 		switch {
 		case t.decided:
 		case early:
-			t.decide(Open, end, "the run was ended at %s", scenario.Clock(end))
+			t.decide(Undecided, end, "the run was ended at %s", scenario.FormatClock(end))
 		default:
-			t.closes(r.judge, end)
+			t.closeWindow(r.expectationObserver, end)
 		}
-		t.result.Event = t.since.causedBy(r.Kernel.Trace())
+		t.result.Event = t.trueSince.causeEvent(r.Kernel.Trace())
 		result.Expectations = append(result.Expectations, t.result)
 	}
-	if !r.Scenario.Judged() {
-		result.Verdict = Open
+	if !r.Scenario.ChecksExpectations() {
+		result.Verdict = Undecided
 		r.steps.problems = nil // ignore step failures, such as a "when" condition that never held
 	}
 	for _, p := range r.steps.problems {
 		for i := range result.Steps {
 			if step := &result.Steps[i]; p.Name == "step "+step.Name {
-				step.Failed, p.OfStep = p.Detail, true
+				step.Failed, p.IsStepFailure = p.Detail, true
 			}
 		}
 		result.Expectations = append(result.Expectations, p)
@@ -431,50 +431,50 @@ func (r *Run) Finish() *Result {
 		}
 	}
 	for _, p := range r.probes {
-		result.Traffic = append(result.Traffic, p.result(end, p.met.finish(end)))
+		result.Traffic = append(result.Traffic, p.result(end, p.stats.finish(end)))
 	}
 	return result
 }
 
 // PartialResult returns the steps and probe results of a run that is still in progress. It does not evaluate
 // expectations.
-func (r *Run) SoFar() *Result {
+func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.Kubernetes,
-		Duration: Seconds(now), Verdict: Open}
-	for _, step := range r.steps.list {
+		Duration: Seconds(now), Verdict: Undecided}
+	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}
 	for _, p := range r.probes {
-		met := p.met
-		met.spells = slices.Clone(met.spells) // work on a copy, because the run continues
+		met := p.stats
+		met.outages = slices.Clone(met.outages) // work on a copy, because the run continues
 		result.Traffic = append(result.Traffic, p.result(now, met.finish(now)))
 	}
 	return result
 }
 
 // result returns the probe's statistics up to the given time.
-func (p *probe) result(now time.Duration, spells []Spell) TrafficResult {
+func (p *probe) result(now time.Duration, spells []Outage) TrafficResult {
 	v, t := p.view(now), p.spec
-	var times Times
-	times.Merge(p.met.times) // work on a copy, because the run may continue
+	var times LatencyHistogram
+	times.Merge(p.stats.latencies) // work on a copy, because the run may continue
 	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, Late: v.Late, LongestOutage: v.LongestOutage,
-		Service: t.Service, API: t.API, From: p.run.comesFrom(t), Every: ptr.Deref(t.Every, scenario.DefaultProbeInterval), LateAfter: t.LateAfter(),
-		Spells: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.Max, Times: times}
+		Service: t.Service, API: t.API, From: p.run.probeMachineName(t), Every: ptr.Deref(t.Every, scenario.DefaultProbeInterval), LateAfter: t.LateAfter(),
+		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.Max, Latencies: times}
 }
 
 // shellCluster adapts a cluster.Cluster to the shell.Cluster interface.
-type built struct{ *cluster.Cluster }
+type shellCluster struct{ *cluster.Cluster }
 
 // Faults returns the cluster's fault injection interface.
-func (b built) Faults() shell.Faults { return b.Cluster.Faults() }
+func (b shellCluster) Faults() shell.Faults { return b.Cluster.Faults() }
 
 // Build is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
-func Build(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error) {
+func Build(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	c, err := cluster.New(k, s)
 	if err != nil {
 		return nil, err
 	}
-	c.Furnish(shell.Tools(built{c}))
-	return built{c}, nil
+	c.SetContainerTools(shell.Tools(shellCluster{c}))
+	return shellCluster{c}, nil
 }

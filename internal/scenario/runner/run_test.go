@@ -21,21 +21,21 @@ import (
 )
 
 // unimplemented embeds nil interfaces, so any method that the fake cluster does not override panics.
-type notFaked struct {
+type unimplemented struct {
 	shell.Faults
-	admin.Installed
+	admin.MachineServices
 }
 
 // fakeCluster has machines but no Kubernetes. Crashed machines are reported as down, and everything else as healthy.
 type fakeCluster struct {
-	notFaked
+	unimplemented
 	kernel  *sim.Kernel
-	spec    *spec.Cluster
+	spec    *spec.ClusterSpec
 	dc      *hardware.Datacenter
 	changes truth.Changes
 }
 
-func buildFake(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error) {
+func buildFake(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	c := &fakeCluster{kernel: k, spec: s, dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
 	for _, m := range s.Machines() {
 		c.dc.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone}).PowerOn()
@@ -45,7 +45,7 @@ func buildFake(k *sim.Kernel, s *spec.Cluster) (shell.Cluster, error) {
 }
 
 func (c *fakeCluster) Kernel() *sim.Kernel                   { return c.kernel }
-func (c *fakeCluster) Spec() *spec.Cluster                   { return c.spec }
+func (c *fakeCluster) Spec() *spec.ClusterSpec               { return c.spec }
 func (c *fakeCluster) World() truth.World                    { return c }
 func (c *fakeCluster) Machine(name string) *hardware.Machine { return c.dc.Machine(name) }
 func (c *fakeCluster) Faults() shell.Faults                  { return c }
@@ -70,7 +70,9 @@ func (c *fakeCluster) Leaders(string) []string   { return []string{"cp-1"} }
 func (c *fakeCluster) Holder(string) string      { return "cp-1" }
 func (c *fakeCluster) Heartbeat(string) sim.Time { return c.kernel.Now() }
 
-func (c *fakeCluster) APIReady() []truth.Ready { return []truth.Ready{{Machine: "cp-1", Ready: true}} }
+func (c *fakeCluster) APIReady() []truth.APIServerReadiness {
+	return []truth.APIServerReadiness{{Machine: "cp-1", Ready: true}}
+}
 func (c *fakeCluster) Machines() []truth.Machine {
 	var all []truth.Machine
 	for _, m := range c.dc.Machines() {
@@ -105,29 +107,29 @@ func (c *fakeCluster) Start(machine string) error {
 	return c.act(machine, "Start", (*hardware.Machine).PowerOn)
 }
 
-func (c *fakeCluster) Over() sim.Time { return 0 }
-func (c *fakeCluster) Return()        {}
+func (c *fakeCluster) EndTime() sim.Time { return 0 }
+func (c *fakeCluster) FinishReboots()    {}
 func (c *fakeCluster) Reboot(machine string, away time.Duration) error {
 	c.kernel.Root().After(away, "on", func() { _ = c.Start(machine) })
 	return c.Crash(machine)
 }
 
-func play(t *testing.T, text string, options Options) *Result {
+func runScenario(t *testing.T, text string, options Options) *Result {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte(text)})
 	require.NoError(t, err)
 	options.Build = buildFake
-	_, result, err := Play(s, options)
+	_, result, err := Execute(s, options)
 	require.NoError(t, err)
 	return result
 }
 
 // Control plane machines installed with systemd are not Nodes, so the fake cluster becomes ready without any Nodes.
-const head = "ksim: 1\nname: t\ncluster: {install: systemd, workers: 0}\n"
+const minimalScenario = "ksim: 1\nname: t\ncluster: {install: systemd, workers: 0}\n"
 
-const machines = "ksim: 1\nname: t\ncluster: {install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 0, zones: [a, b]}\n"
+const externalEtcdScenario = "ksim: 1\nname: t\ncluster: {install: systemd, topology: external, controlPlanes: 1, etcd: 3, workers: 0, zones: [a, b]}\n"
 
-func verdicts(r *Result) string {
+func formatVerdicts(r *Result) string {
 	var b strings.Builder
 	for _, e := range r.Expectations {
 		fmt.Fprintf(&b, "%s %s %s\n", e.Name, e.Verdict, e.Detail)
@@ -135,8 +137,8 @@ func verdicts(r *Result) string {
 	return b.String()
 }
 
-func TestExpectationsAreJudgedByTheirWindows(t *testing.T) {
-	r := play(t, machines+`
+func TestExpectationsRespectTheirWindows(t *testing.T) {
+	r := runScenario(t, externalEtcdScenario+`
 duration: 10m
 steps:
   - {name: off, at: 1m, run: fault crash etcd-1}
@@ -171,13 +173,13 @@ back pass at 10:00
 half way pass at 2:00 (4)
 no such key fail not at 10:00 (no such key: x)
 clock pass 5:00, wanted 5:00 to 5:00
-`, verdicts(r))
+`, formatVerdicts(r))
 	require.Equal(t, Fail, r.Verdict)
 	require.Equal(t, Seconds(600*time.Second), r.Duration)
 }
 
 func TestStepsRunInOrderAtTheirTimes(t *testing.T) {
-	r := play(t, head+`
+	r := runScenario(t, minimalScenario+`
 steps:
   - {name: a, after: 30s, run: "sleep 10 && date +%T > now && cat now"}
   - {name: b, after: 5s, run: fault reboot cp-1 --for 1m, background: false}
@@ -194,14 +196,14 @@ steps:
 	require.Equal(
 		t,
 		"step e fail 1:46 exited 1, wanted 0\nstep f fail 1:51 did not begin: its condition did not hold within 5s (0)\n",
-		verdicts(r),
+		formatVerdicts(r),
 	)
 	require.Equal(t, Seconds((111+120)*time.Second), r.Duration, "two minutes after the last step should have begun")
 }
 
 // The fake cluster has no other events, so the passage of time alone must trigger reevaluation.
-func TestConditionsOnTheClockAreSeenToTheNanosecond(t *testing.T) {
-	r := play(t, head+`
+func TestTimeConditionsHaveNanosecondPrecision(t *testing.T) {
+	r := runScenario(t, minimalScenario+`
 steps: [{name: half, when: 't >= duration("60s500ms")', run: "true"}]
 expect:
   - {name: a millisecond, eventually: 't > duration("30s") && t < duration("30s1ms")'}
@@ -209,38 +211,38 @@ expect:
   - {name: a second, eventually: 't.getSeconds() == 83', between: [83s, 83s]}
 `, Options{})
 	require.Equal(t, "a millisecond pass 0:30\nnever in between fail held at 0:40.2, wanted never\n"+
-		"a second pass 1:23, wanted 1:23 to 1:23\n", verdicts(r))
+		"a second pass 1:23, wanted 1:23 to 1:23\n", formatVerdicts(r))
 	require.Equal(t, 60500*time.Millisecond, r.Steps[0].T)
 }
 
-func TestRunEndsTwoMinutesAfterItsLastStepHoweverLongOthersTake(t *testing.T) {
-	r := play(t, head+`
+func TestRunEndsTwoMinutesAfterLastStep(t *testing.T) {
+	r := runScenario(t, minimalScenario+`
 steps:
   - {name: long, at: 1m, run: sleep 200}
   - {name: late, at: 2m, run: fault crash cp-1}
 expect: [{name: off, eventually: '!machines["cp-1"].up'}]
 `, Options{})
-	require.Equal(t, "off pass 4:20\n", verdicts(r))
+	require.Equal(t, "off pass 4:20\n", formatVerdicts(r))
 	require.Equal(t, Seconds((260+120)*time.Second), r.Duration)
-	r = play(t, head+`steps: [{name: last, at: 1m, run: sleep 200}]`, Options{})
+	r = runScenario(t, minimalScenario+`steps: [{name: last, at: 1m, run: sleep 200}]`, Options{})
 	require.Equal(t, Pass, r.Verdict, "the last step is waited for, too")
-	r = play(t, head+`
+	r = runScenario(t, minimalScenario+`
 steps:
   - {name: endless, at: 1m, run: sleep 100000}
   - {name: never, at: 2m, run: "true"}
 `, Options{})
 	require.Equal(t, "step endless fail 61:00 had not ended when the run did\n"+
-		"step never fail 61:00 had not begun when the run ended\n", verdicts(r))
+		"step never fail 61:00 had not begun when the run ended\n", formatVerdicts(r))
 }
 
-func TestEveryStepIsAnActOfTheOutsideWorldAndCausesItsFaults(t *testing.T) {
-	r := play(t, machines+`
+func TestStepsAreRootCausesOfTheirFaults(t *testing.T) {
+	r := runScenario(t, externalEtcdScenario+`
 steps:
   - {name: first, at: 1m, run: fault crash etcd-1 etcd-2}
   - {name: second, at: 2m, run: fault crash etcd-1, exit: 1, output: etcd-1 is off}
   - {name: third, at: 3m, run: fault start zone/b}
 `, Options{})
-	require.Equal(t, Pass, r.Verdict, verdicts(r))
+	require.Equal(t, Pass, r.Verdict, formatVerdicts(r))
 	causes := map[uint64]EventResult{}
 	var acts []string
 	for _, e := range r.Events {
@@ -262,10 +264,10 @@ steps:
 }
 
 func TestSameScenarioAndSeedGiveTheSameBytes(t *testing.T) {
-	text := head + "steps:\n  - {name: a, at: 1m, run: fault crash cp-1}\n"
-	first, err := json.Marshal(play(t, text, Options{}))
+	text := minimalScenario + "steps:\n  - {name: a, at: 1m, run: fault crash cp-1}\n"
+	first, err := json.Marshal(runScenario(t, text, Options{}))
 	require.NoError(t, err)
-	again, err := json.Marshal(play(t, text, Options{Progress: func(time.Duration) bool { return true }}))
+	again, err := json.Marshal(runScenario(t, text, Options{Progress: func(time.Duration) bool { return true }}))
 	require.NoError(t, err)
 	require.Equal(t, string(first), string(again))
 	require.Contains(
@@ -280,8 +282,8 @@ func TestSameScenarioAndSeedGiveTheSameBytes(t *testing.T) {
 	)
 }
 
-func TestRunThatIsEndedEarlyLeavesTheRestOpen(t *testing.T) {
-	r := play(t, head+`
+func TestEarlyStopLeavesExpectationsUndecided(t *testing.T) {
+	r := runScenario(t, minimalScenario+`
 duration: 10m
 steps: [{name: a, at: 5m, run: fault crash cp-1}]
 expect:
@@ -292,16 +294,16 @@ expect:
 	require.Equal(
 		t,
 		"later open the run was ended at 2:00\nalways open the run was ended at 2:00\nearly pass at 1:00\n",
-		verdicts(r),
+		formatVerdicts(r),
 	)
 	require.Equal(t, Pass, r.Verdict)
 	require.Equal(t, Seconds(120*time.Second), r.Duration)
 }
 
-func TestClusterThatNeverGetsReadyIsStuckAndSaysWhatItLacks(t *testing.T) {
+func TestStuckClusterReportsUnmetReadinessChecks(t *testing.T) {
 	s, err := scenario.Parse(scenario.Source{Name: "t.yaml", Data: []byte("ksim: 1\nname: t\ncluster: {workers: 1}\n")})
 	require.NoError(t, err)
-	_, r, err := Play(s, Options{Build: buildFake})
+	_, r, err := Execute(s, Options{Build: buildFake})
 	require.NoError(t, err)
 	require.Equal(t, Fail, r.Verdict)
 	require.Equal(t, []ExpectationResult{{Name: "the cluster becomes ready", Verdict: Fail,

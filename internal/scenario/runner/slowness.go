@@ -11,40 +11,40 @@ import (
 )
 
 // LatencyHistogram counts request latencies, rounded to three significant digits and sorted in ascending order.
-type Times []bucket
+type LatencyHistogram []latencyBucket
 
-type bucket struct {
+type latencyBucket struct {
 	Took  time.Duration
 	Count int
 }
 
 // Add records the latency of one request.
-func (t *Times) Add(took time.Duration) {
+func (t *LatencyHistogram) Add(took time.Duration) {
 	unit := time.Microsecond
 	for took >= 1000*unit {
 		unit *= 10
 	}
-	t.add(bucket{took.Round(unit), 1})
+	t.add(latencyBucket{took.Round(unit), 1})
 }
 
 // Merge adds all samples of another histogram, for computing percentiles over several runs.
-func (t *Times) Merge(other Times) {
+func (t *LatencyHistogram) Merge(other LatencyHistogram) {
 	for _, b := range other {
 		t.add(b)
 	}
 }
 
-func (t *Times) add(b bucket) {
-	i, found := slices.BinarySearchFunc(*t, b, func(a, b bucket) int { return cmp.Compare(a.Took, b.Took) })
+func (t *LatencyHistogram) add(b latencyBucket) {
+	i, found := slices.BinarySearchFunc(*t, b, func(a, b latencyBucket) int { return cmp.Compare(a.Took, b.Took) })
 	if !found {
-		*t = slices.Insert(*t, i, bucket{Took: b.Took})
+		*t = slices.Insert(*t, i, latencyBucket{Took: b.Took})
 	}
 	(*t)[i].Count += b.Count
 }
 
 // Percentile returns the given latency percentile, using the nearest-rank method. 100 gives the maximum. It returns 0
 // if the histogram is empty.
-func (t Times) Percentile(percent int) time.Duration {
+func (t LatencyHistogram) Percentile(percent int) time.Duration {
 	all := 0
 	for _, b := range t {
 		all += b.Count
@@ -59,7 +59,7 @@ func (t Times) Percentile(percent int) time.Duration {
 }
 
 // FormatLatency formats a request latency for display, such as "4.2 ms", "31 ms" or "1.24 s".
-func Latency(d time.Duration) string {
+func FormatLatency(d time.Duration) string {
 	switch ms := d.Round(time.Millisecond); {
 	case ms >= time.Second:
 		return fmt.Sprintf("%g s", float64(d.Round(10*time.Millisecond).Milliseconds())/1000)
@@ -70,9 +70,9 @@ func Latency(d time.Duration) string {
 }
 
 // GuidelineViolation describes a published recommendation for etcd that a cluster does not meet.
-type Crossing struct {
+type GuidelineViolation struct {
 	Topic  string        `json:"topic"` // one of "round trip", "heartbeat", "election timeout" or "fsync"
-	Has    time.Duration `json:"has"`   // the cluster's round-trip time between etcd members, or its p99 fsync latency
+	Actual time.Duration `json:"has"`   // the cluster's round-trip time between etcd members, or its p99 fsync latency
 	Limit  time.Duration `json:"limit"`
 	Says   string        `json:"says"`   // a sentence that compares the actual value with the limit
 	Beyond string        `json:"beyond"` // a description of the consequences of exceeding the limit
@@ -80,7 +80,7 @@ type Crossing struct {
 }
 
 // MarshalJSON encodes the violation with its times in seconds.
-func (c Crossing) MarshalJSON() ([]byte, error) { return inSeconds(c) }
+func (c GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalWithSeconds(c) }
 
 // Published latency limits for etcd. OpenShift's round-trip limits assume etcd's default heartbeat interval.
 const (
@@ -93,32 +93,32 @@ const (
 
 // CheckEtcdGuidelines returns the published network and disk latency recommendations for etcd that the cluster violates
 // even when healthy.
-func Guidance(c *spec.Cluster) (all []Crossing) {
-	trip := c.RoundTrip().Round(time.Millisecond)
-	heartbeat := etcdTimer(c, "heartbeat-interval", defaultHeartbeat)
-	election := etcdTimer(c, "election-timeout", time.Second)
+func CheckEtcdGuidelines(c *spec.ClusterSpec) (all []GuidelineViolation) {
+	trip := c.EtcdRoundTrip().Round(time.Millisecond)
+	heartbeat := etcdDurationFlag(c, "heartbeat-interval", defaultHeartbeat)
+	election := etcdDurationFlag(c, "election-timeout", time.Second)
 	if trip > suggestedRoundTrip && heartbeat <= defaultHeartbeat {
 		limit, verb := suggestedRoundTrip, "suggests"
 		if trip > longestRoundTrip {
 			limit, verb = longestRoundTrip, "allows at most"
 		}
-		all = append(all, Crossing{"round trip", trip, limit,
-			fmt.Sprintf("The round trip between etcd members is %s; OpenShift %s %s.", Latency(trip), verb, Latency(limit)),
-			fmt.Sprintf("Each write and each up-to-date read waits for up to two round trips in etcd (%s).", Latency(2*trip)),
+		all = append(all, GuidelineViolation{"round trip", trip, limit,
+			fmt.Sprintf("The round trip between etcd members is %s; OpenShift %s %s.", FormatLatency(trip), verb, FormatLatency(limit)),
+			fmt.Sprintf("Each write and each up-to-date read waits for up to two round trips in etcd (%s).", FormatLatency(2*trip)),
 			"OpenShift documentation, etcd performance"})
 	}
 	if trip > 2*heartbeat { // etcd's tuning guide recommends a heartbeat interval of 0.5 to 1.5 round trips
-		all = append(all, Crossing{"heartbeat", trip, 2 * heartbeat,
-			fmt.Sprintf("etcd's heartbeat interval is %s; etcd advises about one round trip (%s).", Latency(heartbeat),
-				Latency(trip)),
+		all = append(all, GuidelineViolation{"heartbeat", trip, 2 * heartbeat,
+			fmt.Sprintf("etcd's heartbeat interval is %s; etcd advises about one round trip (%s).", FormatLatency(heartbeat),
+				FormatLatency(trip)),
 			"This causes needless messages, but no elections: late heartbeats still arrive regularly.", tuningGuide})
 	}
 	if 10*trip > election {
-		all = append(all, Crossing{"election timeout", trip, election / 10,
-			fmt.Sprintf("etcd's election timeout is %s; etcd requires ten round trips (%s).", Latency(election),
-				Latency(10*trip)),
+		all = append(all, GuidelineViolation{"election timeout", trip, election / 10,
+			fmt.Sprintf("etcd's election timeout is %s; etcd requires ten round trips (%s).", FormatLatency(election),
+				FormatLatency(10*trip)),
 			fmt.Sprintf("Replacing a lost leader takes the timeout and three round trips (%s), and longer whenever the "+
-				"votes split, which becomes common.", Latency(election+3*trip)), tuningGuide})
+				"votes split, which becomes common.", FormatLatency(election+3*trip)), tuningGuide})
 	}
 	if p99 := max(c.Fsync, c.FsyncP99); p99 >= longestFsync {
 		beyond := "Each write waits for one fsync, and for two more while etcd commits its database, which also blocks reads."
@@ -128,8 +128,8 @@ func Guidance(c *spec.Cluster) (all []Crossing) {
 		if p99 > election {
 			beyond += " Followers may then time out and elect another leader."
 		}
-		all = append(all, Crossing{"fsync", p99, longestFsync,
-			fmt.Sprintf("The p99 of fsync is %s; etcd advises less than %s.", Latency(p99), Latency(longestFsync)), beyond,
+		all = append(all, GuidelineViolation{"fsync", p99, longestFsync,
+			fmt.Sprintf("The p99 of fsync is %s; etcd advises less than %s.", FormatLatency(p99), FormatLatency(longestFsync)), beyond,
 			"etcd.io/docs/v3.6/faq"})
 	}
 	return all
@@ -137,7 +137,7 @@ func Guidance(c *spec.Cluster) (all []Crossing) {
 
 // etcdDurationFlag returns the value of an etcd flag that is given in milliseconds, or the default if the flag is not
 // set.
-func etcdTimer(c *spec.Cluster, name string, value time.Duration) time.Duration {
+func etcdDurationFlag(c *spec.ClusterSpec, name string, value time.Duration) time.Duration {
 	for _, f := range c.Flags["etcd"] {
 		if ms, err := strconv.Atoi(f.Value); f.Name == name && err == nil {
 			value = time.Duration(ms) * time.Millisecond

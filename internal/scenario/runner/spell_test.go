@@ -9,17 +9,17 @@ import (
 
 // When two in five requests fail, all five requests of one second occasionally fail by chance. Only a longer streak
 // indicates a total outage.
-func TestAFewFailuresInARowAreNoOutage(t *testing.T) {
-	spell := func(failed ...uint16) *Spell {
-		s := &Spell{From: time.Minute}
+func TestShortFailureStreakIsNotTotalOutage(t *testing.T) {
+	spell := func(failed ...uint16) *Outage {
+		s := &Outage{From: time.Minute}
 		for _, f := range failed {
-			s.Seconds = append(s.Seconds, Requests{Sent: 5, Failed: f})
+			s.PerSecond = append(s.PerSecond, RequestCounts{Sent: 5, Failed: f})
 			s.Sent, s.Failed = s.Sent+5, s.Failed+int(f)
 		}
 		return s
 	}
 	for _, c := range []struct {
-		spell *Spell
+		spell *Outage
 		down  bool
 	}{
 		{spell(2, 1, 3, 2, 2, 2, 3, 1, 5), false},
@@ -29,7 +29,7 @@ func TestAFewFailuresInARowAreNoOutage(t *testing.T) {
 		{spell(5), true},
 		{spell(5, 4), false},
 	} {
-		_, down := c.spell.Down(c.spell.From + time.Duration(len(c.spell.Seconds))*time.Second)
-		assert.Equal(t, c.down, down, "%v", c.spell.Seconds)
+		_, down := c.spell.TotalSince(c.spell.From + time.Duration(len(c.spell.PerSecond))*time.Second)
+		assert.Equal(t, c.down, down, "%v", c.spell.PerSecond)
 	}
 }

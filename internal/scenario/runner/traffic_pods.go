@@ -23,17 +23,17 @@ import (
 
 // podPollInterval is how often a pod probe checks for its pod. A heuristic: about as often as a person watching would
 // notice.
-const podLook = 100 * time.Millisecond
+const podPollInterval = 100 * time.Millisecond
 
 // sendPodProbe sends the API request of a "repair" or "schedule" probe, and then waits for the resulting pod.
-func (p *probe) askForPod(s *shot) {
+func (p *probe) sendPodProbe(s *probeRequest) {
 	meta := metav1.ObjectMeta{Name: "probe-" + p.spec.Name, Namespace: metav1.NamespaceSystem}
 	meta.Labels = map[string]string{probeLabel: meta.Name}
-	r := p.toPods(api.Create)
+	r := p.newPodRequest(api.Create)
 	if p.spec.API == "schedule" {
 		meta.Name += fmt.Sprintf("-%d", s.number)
 		r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
-		p.ask(r, func(err error) {
+		p.sendAPIRequest(r, func(err error) {
 			p.awaitPod(s, err, "no node", func(pod *corev1.Pod) bool { return pod.Name == meta.Name && pod.Spec.NodeName != "" })
 		})
 		return
@@ -43,10 +43,10 @@ func (p *probe) askForPod(s *shot) {
 			return pod.Labels[probeLabel] == meta.Name && isReady(pod)
 		})
 	}
-	if len(p.objects) > 0 {
-		r, now := p.toPods(api.DeleteCollection), int64(0)
+	if len(p.writeTargets) > 0 {
+		r, now := p.newPodRequest(api.DeleteCollection), int64(0)
 		r.LabelSelector, r.GracePeriodSeconds = labels.SelectorFromSet(meta.Labels), &now
-		p.ask(r, replaced)
+		p.sendAPIRequest(r, replaced)
 		return
 	}
 	one := int32(1)
@@ -54,9 +54,9 @@ func (p *probe) askForPod(s *shot) {
 	r.Object = &appsv1.ReplicaSet{ObjectMeta: meta, Spec: appsv1.ReplicaSetSpec{Replicas: &one,
 		Selector: &metav1.LabelSelector{MatchLabels: meta.Labels},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
-	p.ask(r, func(err error) {
+	p.sendAPIRequest(r, func(err error) {
 		if err == nil || apierrors.IsAlreadyExists(err) {
-			err, p.objects = nil, []written{{exists: true}}
+			err, p.writeTargets = nil, []writeTarget{{exists: true}}
 		}
 		replaced(err)
 	})
@@ -68,41 +68,41 @@ func probePod() corev1.PodSpec {
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "pause", Image: "registry.k8s.io/pause:3.10"}}}
 }
 
-func (p *probe) toPods(verb api.Verb) *api.Request {
+func (p *probe) newPodRequest(verb api.Verb) *api.Request {
 	return &api.Request{Verb: verb, Resource: api.Pods, Namespace: metav1.NamespaceSystem, User: probeUser,
-		UserAgent: "probe/" + p.spec.Name, Within: p.within, Machine: p.process.Machine().Name}
+		UserAgent: "probe/" + p.spec.Name, Timeout: p.timeout, Machine: p.process.Machine().Name}
 }
 
 // sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.
-func (p *probe) ask(r *api.Request, then func(error)) {
-	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.within})
-	transport.Start(p.address, r, p.within, func(_ any, err error) {
+func (p *probe) sendAPIRequest(r *api.Request, then func(error)) {
+	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout})
+	transport.Start(p.address, r, p.timeout, func(_ any, err error) {
 		transport.Close()
 		then(err)
 	})
 }
 
 // awaitPod polls until a pod satisfies wanted or the probe's timeout expires, and records the outcome.
-func (p *probe) awaitPod(s *shot, err error, lacks string, wanted func(*corev1.Pod) bool) {
+func (p *probe) awaitPod(s *probeRequest, err error, lacks string, wanted func(*corev1.Pod) bool) {
 	seen := ^uint64(0)
 	var look func()
 	look = func() {
-		changes := p.run.world.Changes().Of[truth.Pods]
+		changes := p.run.world.Changes().ByInput[truth.Pods]
 		there := changes != seen && p.hasPod(wanted)
 		seen = changes
 		switch {
 		case there:
-			p.decide(s, "")
-		case p.run.Now()-s.at >= p.within:
-			p.decide(s, lacks+" within "+inWords(p.within))
+			p.recordOutcome(s, "")
+		case p.run.Now()-s.sentAt >= p.timeout:
+			p.recordOutcome(s, lacks+" within "+humanDuration(p.timeout))
 		default:
-			p.process.Scope().After(podLook, "probe", look)
+			p.process.Scope().After(podPollInterval, "probe", look)
 			return
 		}
-		p.tidy(s)
+		p.deleteProbePods(s)
 	}
 	if err != nil {
-		p.decide(s, failureOf(nil, err, p.within))
+		p.recordOutcome(s, describeFailure(nil, err, p.timeout))
 		return
 	}
 	look()
@@ -110,18 +110,18 @@ func (p *probe) awaitPod(s *shot, err error, lacks string, wanted func(*corev1.P
 
 // deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to
 // delete.
-func (p *probe) tidy(s *shot) {
+func (p *probe) deleteProbePods(s *probeRequest) {
 	if p.spec.API != "schedule" {
 		return
 	}
-	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.met.numbers)
+	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.stats.totalSent)
 	for _, object := range p.run.world.Objects(api.Pods) {
-		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.met.numbers && object.GetName() == later {
+		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.stats.totalSent && object.GetName() == later {
 			continue
 		}
-		r, now := p.toPods(api.Delete), int64(0)
+		r, now := p.newPodRequest(api.Delete), int64(0)
 		r.Name, r.GracePeriodSeconds = object.GetName(), &now
-		p.ask(r, func(error) {}) // errors are ignored because the next probe retries the deletion
+		p.sendAPIRequest(r, func(error) {}) // errors are ignored because the next probe retries the deletion
 	}
 }
 

@@ -9,99 +9,99 @@ import (
 )
 
 // probeRequest is one request sent by a probe, and its outcome.
-type shot struct {
-	number int
-	at     time.Duration // the scenario time at which the request was sent
-	ended  time.Duration // the scenario time at which the outcome was known, or inFlight
-	what   string        // why the request failed; empty if it succeeded
-	to     string        // the machine that the request was routed to; empty if unknown
-	slot   int           // index of the ConfigMap that a write request updates
-	rule   sim.EventID   // the trace event that created the Service rule by which the request was routed
-	cause  sim.EventID   // the trace event that caused the outcome
+type probeRequest struct {
+	number           int
+	sentAt           time.Duration // the scenario time at which the request was sent
+	endedAt          time.Duration // the scenario time at which the outcome was known, or inFlight
+	failure          string        // why the request failed; empty if it succeeded
+	targetMachine    string        // the machine that the request was routed to; empty if unknown
+	writeTargetIndex int           // index of the ConfigMap that a write request updates
+	proxyRule        sim.EventID   // the trace event that created the Service rule by which the request was routed
+	cause            sim.EventID   // the trace event that caused the outcome
 }
 
-const undecided time.Duration = -1
+const inFlight time.Duration = -1
 
 // probeStats accumulates a probe's request outcomes and groups the failures into outages.
-type record struct {
-	slow    time.Duration // a successful request that takes longer than this does not count as a recovery
-	calm    int           // number of consecutive successful requests that ends an outage
-	shots   []*shot       // requests in send order, starting with the oldest one still in flight
-	numbers int
-	past    int // number of requests sent in earlier phases of the run
+type probeStats struct {
+	slowThreshold  time.Duration   // a successful request that takes longer than this does not count as a recovery
+	recoveryStreak int             // number of consecutive successful requests that ends an outage
+	pending        []*probeRequest // requests in send order, starting with the oldest one still in flight
+	totalSent      int
+	sentBefore     int // number of requests sent in earlier phases of the run
 
-	ok, failed int
-	late       int  // number of successful requests that were late
-	up         bool // whether the most recently sent of the completed requests succeeded
-	latest     int  // sequence number of the most recently sent of the completed requests
-	lastOK     time.Duration
-	longest    time.Duration
-	times      Times // latencies of the successful requests
+	ok, failed   int
+	late         int  // number of successful requests that were late
+	up           bool // whether the most recently sent of the completed requests succeeded
+	latestNumber int  // sequence number of the most recently sent of the completed requests
+	lastOK       time.Duration
+	longest      time.Duration
+	latencies    LatencyHistogram // latencies of the successful requests
 
-	spells []Spell
-	open   bool          // true while the last outage is ongoing
-	row    int           // number of consecutive successful requests since the last failure
-	again  time.Duration // the tentative end of the current outage; see processSuccess
-	answer time.Duration // when the first response of the current streak arrived
-	before int           // number of requests in the streak that count as part of the outage
-	rule   sim.EventID   // the Service rule that routed the last failed request; 0 once requests use another rule
-	sentOK time.Duration // when the last successful request was sent
+	outages              []Outage
+	inOutage             bool          // true while the last outage is ongoing
+	streak               int           // number of consecutive successful requests since the last failure
+	recoveredAt          time.Duration // the tentative end of the current outage; see processSuccess
+	firstResponseAt      time.Duration // when the first response of the current streak arrived
+	streakBeforeRecovery int           // number of requests in the streak that count as part of the outage
+	failedProxyRule      sim.EventID   // the Service rule that routed the last failed request; 0 once requests use another rule
+	lastOKSentAt         time.Duration // when the last successful request was sent
 }
 
 // newProbeStats returns empty statistics for a probe.
-func newRecord(t *scenario.Traffic) record {
+func newProbeStats(t *scenario.Traffic) probeStats {
 	if t.ChecksPods() {
-		return record{slow: t.Within(), calm: 3}
+		return probeStats{slowThreshold: t.EffectiveTimeout(), recoveryStreak: 3}
 	}
-	return record{slow: slow, calm: calmRow}
+	return probeStats{slowThreshold: defaultSlowThreshold, recoveryStreak: minRecoveryStreak}
 }
 
 // forNextPhase returns empty statistics for the next phase of the run. Requests that are in flight count toward neither
 // phase.
-func (r *record) next() record {
-	return record{slow: r.slow, calm: r.calm, numbers: r.numbers, past: r.numbers, up: r.up, latest: r.latest}
+func (r *probeStats) forNextPhase() probeStats {
+	return probeStats{slowThreshold: r.slowThreshold, recoveryStreak: r.recoveryStreak, totalSent: r.totalSent, sentBefore: r.totalSent, up: r.up, latestNumber: r.latestNumber}
 }
 
 // send records that a request was sent at the given time, and returns that request.
-func (r *record) send(now time.Duration) *shot {
-	r.numbers++
-	s := &shot{number: r.numbers, at: now, ended: undecided}
-	r.shots = append(r.shots, s)
+func (r *probeStats) send(now time.Duration) *probeRequest {
+	r.totalSent++
+	s := &probeRequest{number: r.totalSent, sentAt: now, endedAt: inFlight}
+	r.pending = append(r.pending, s)
 	return s
 }
 
 // recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
 // derived in send order, so a request that is still in flight delays the processing of later ones.
-func (r *record) note(s *shot) (news []*Spell) {
-	if s.number > r.latest {
-		r.up, r.latest = s.what == "", s.number
+func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
+	if s.number > r.latestNumber {
+		r.up, r.latestNumber = s.failure == "", s.number
 	}
-	if s.what == "" {
+	if s.failure == "" {
 		if r.ok+r.failed > 0 {
-			r.longest = max(r.longest, s.ended-r.lastOK)
+			r.longest = max(r.longest, s.endedAt-r.lastOK)
 		}
 		r.ok++
-		r.times.Add(s.ended - s.at)
-		r.lastOK = s.ended
+		r.latencies.Add(s.endedAt - s.sentAt)
+		r.lastOK = s.endedAt
 	} else {
 		r.failed++
 	}
-	return r.settle()
+	return r.processCompleted()
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
-func (r *record) abandon() (news []*Spell) {
-	r.shots = slices.DeleteFunc(r.shots, func(s *shot) bool { return s.ended == undecided })
-	return r.settle()
+func (r *probeStats) dropInFlight() (news []*Outage) {
+	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == inFlight })
+	return r.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
-func (r *record) settle() (news []*Spell) {
-	for len(r.shots) > 0 && r.shots[0].ended != undecided {
-		if spell := r.follow(r.shots[0]); spell != nil {
+func (r *probeStats) processCompleted() (news []*Outage) {
+	for len(r.pending) > 0 && r.pending[0].endedAt != inFlight {
+		if spell := r.process(r.pending[0]); spell != nil {
 			news = append(news, spell)
 		}
-		r.shots = r.shots[1:]
+		r.pending = r.pending[1:]
 	}
 	return news
 }
@@ -109,30 +109,32 @@ func (r *record) settle() (news []*Spell) {
 // An outage ends after this many consecutive successes and this much time. Heuristics: a 10% failure rate should count
 // as one outage, not many. See also isStreakSignificant.
 const (
-	calmRow  = 30
-	calmTime = 2 * time.Second
+	minRecoveryStreak = 30
+	minRecoveryTime   = 2 * time.Second
 )
 
 // isStreakSignificant reports whether the current success streak is at least factor times the outage's mean gap between
 // failures.
-func (r *record) enough(s *Spell, times int) bool { return r.row*s.Failed >= times*s.Sent }
+func (r *probeStats) isStreakSignificant(s *Outage, factor int) bool {
+	return r.streak*s.Failed >= factor*s.Sent
+}
 
 // process handles the next request in send order, and returns the outage that it starts or ends, if any.
-func (r *record) follow(s *shot) *Spell {
-	if s.what == "" {
-		return r.followOK(s)
+func (r *probeStats) process(s *probeRequest) *Outage {
+	if s.failure == "" {
+		return r.processSuccess(s)
 	}
-	news := !r.open
+	news := !r.inOutage
 	if news {
-		r.spells, r.open = append(r.spells, Spell{From: s.at, began: s.cause}), true
+		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause}), true
 	}
-	spell := &r.spells[len(r.spells)-1]
-	spell.Sent += r.row + 1
+	spell := &r.outages[len(r.outages)-1]
+	spell.Sent += r.streak + 1
 	spell.Failed++
-	r.row, r.rule = 0, s.rule
-	spell.count(s)
-	spell.tick(s.at, 1)
-	spell.Seconds[len(spell.Seconds)-1].Cause = s.cause
+	r.streak, r.failedProxyRule = 0, s.proxyRule
+	spell.addFailure(s)
+	spell.addRequest(s.sentAt, 1)
+	spell.PerSecond[len(spell.PerSecond)-1].Cause = s.cause
 	if news {
 		return spell
 	}
@@ -141,78 +143,78 @@ func (r *record) follow(s *shot) *Spell {
 
 // defaultSlowThreshold is the longest latency at which a request still counts as healthy. A heuristic: it equals TCP's
 // initial retransmission timeout.
-const slow = time.Second
+const defaultSlowThreshold = time.Second
 
 // processSuccess handles a successful request and returns the outage if this request ends it. In a partial outage some
 // requests succeed by chance, so recovery is dated to when requests use a different Service rule and the requests that
 // the outage delayed have completed. A request sent after the first response does not count as delayed, however slow it
 // is.
-func (r *record) followOK(s *shot) *Spell {
-	gap := s.at - r.sentOK
-	r.sentOK = s.at
-	if !r.open {
+func (r *probeStats) processSuccess(s *probeRequest) *Outage {
+	gap := s.sentAt - r.lastOKSentAt
+	r.lastOKSentAt = s.sentAt
+	if !r.inOutage {
 		return nil
 	}
-	spell := &r.spells[len(r.spells)-1]
-	spell.tick(s.at, 0)
-	spell.Gap = max(spell.Gap, gap)
-	if r.row++; r.row == 1 || r.rule != 0 && s.rule != r.rule {
-		r.again, r.answer, spell.ended, r.before = s.at, s.ended, s.cause, r.row-1
-		if s.rule != r.rule {
-			r.rule = 0
+	spell := &r.outages[len(r.outages)-1]
+	spell.addRequest(s.sentAt, 0)
+	spell.LongestGap = max(spell.LongestGap, gap)
+	if r.streak++; r.streak == 1 || r.failedProxyRule != 0 && s.proxyRule != r.failedProxyRule {
+		r.recoveredAt, r.firstResponseAt, spell.endCause, r.streakBeforeRecovery = s.sentAt, s.endedAt, s.cause, r.streak-1
+		if s.proxyRule != r.failedProxyRule {
+			r.failedProxyRule = 0
 		}
 	}
-	if s.at < r.answer && s.ended-s.at > r.slow && s.ended > r.again {
-		r.again, spell.ended = s.ended, s.cause
+	if s.sentAt < r.firstResponseAt && s.endedAt-s.sentAt > r.slowThreshold && s.endedAt > r.recoveredAt {
+		r.recoveredAt, spell.endCause = s.endedAt, s.cause
 	}
-	r.answer = min(r.answer, s.ended)
-	if s.at < r.again {
-		r.before = r.row
+	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
+	if s.sentAt < r.recoveredAt {
+		r.streakBeforeRecovery = r.streak
 	}
-	if r.row < r.calm || s.at-r.again < calmTime || !r.enough(spell, min(r.calm, 10)) {
+	if r.streak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.isStreakSignificant(spell, min(r.recoveryStreak, 10)) {
 		return nil
 	}
-	spell.To, r.open, r.row = r.again, false, 0
-	spell.Sent += r.before
+	spell.To, r.inOutage, r.streak = r.recoveredAt, false, 0
+	spell.Sent += r.streakBeforeRecovery
 	return spell
 }
 
 // addRequest counts a request in the bucket for the second in which it was sent.
-func (s *Spell) tick(at time.Duration, failed uint16) {
+func (s *Outage) addRequest(at time.Duration, failed uint16) {
 	second := int((at - s.From) / time.Second)
-	for len(s.Seconds) <= second {
-		s.Seconds = append(s.Seconds, Requests{})
+	for len(s.PerSecond) <= second {
+		s.PerSecond = append(s.PerSecond, RequestCounts{})
 	}
-	s.Seconds[second].Sent++
-	s.Seconds[second].Failed += failed
+	s.PerSecond[second].Sent++
+	s.PerSecond[second].Failed += failed
 }
 
 // addFailure counts a failed request under its error and target machine.
-func (s *Spell) count(failed *shot) {
+func (s *Outage) addFailure(failed *probeRequest) {
 	for i := range s.Failures {
-		if f := &s.Failures[i]; f.What == failed.what && f.Machine == failed.to {
+		if f := &s.Failures[i]; f.What == failed.failure && f.Machine == failed.targetMachine {
 			f.Count++
 			return
 		}
 	}
-	s.Failures = append(s.Failures, Failure{failed.what, failed.to, 1})
+	s.Failures = append(s.Failures, Failure{failed.failure, failed.targetMachine, 1})
 }
 
 // finish returns the outages as of the end of the run. The last one counts as over if the success streak is seven times
 // the mean gap between failures, which happens by chance once in a thousand, and no request has been in flight for
 // long.
-func (r *record) finish(end time.Duration) []Spell {
-	if !r.open {
-		return r.spells
+func (r *probeStats) finish(end time.Duration) []Outage {
+	if !r.inOutage {
+		return r.outages
 	}
-	spell := &r.spells[len(r.spells)-1]
-	hangs := len(r.shots) > 0 && end-r.shots[0].at > r.slow
-	if spell.To = r.again; r.row == 0 || hangs || !r.enough(spell, 7) {
-		spell.To, spell.Open = end, true
-		spell.Gap = max(spell.Gap, end-r.sentOK)
-		spell.Sent += r.row
+	spell := &r.outages[len(r.outages)-1]
+	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
+	if spell.To = r.recoveredAt; r.streak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
+		spell.To, spell.Ongoing = end, true
+		spell.LongestGap = max(spell.LongestGap, end-r.lastOKSentAt)
+		spell.Sent += r.streak
 	} else {
-		spell.Sent += r.before
+		spell.Sent += r.streakBeforeRecovery
 	}
-	return r.spells
+	return r.outages
 }

@@ -12,7 +12,7 @@ import (
 
 // After three failed requests, the outage lasts until the requests that it delayed have completed, and includes all
 // requests sent in the meantime. Later responses do not extend it, however slow they are.
-func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
+func TestOutageEndsWhenRequestsSucceedAgain(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		takes    func(number int) int // returns the latency of the given request, in seconds
@@ -23,36 +23,36 @@ func TestASpellEndsWhenRequestsSucceedAgain(t *testing.T) {
 		{"a later one is slow", func(i int) int { return map[int]int{16: 30}[i] }, 15, 5},
 		{"all are slow", func(int) int { return 2 }, 18, 8},
 	} {
-		r := newRecord(&scenario.Traffic{})
+		r := newProbeStats(&scenario.Traffic{})
 		for i := range 120 {
 			s := r.send(time.Duration(i) * time.Second)
-			s.ended = s.at + time.Duration(c.takes(i))*time.Second
-			s.what = map[int]string{10: "no answer", 12: "no answer", 14: "no answer"}[i]
-			r.note(s)
+			s.endedAt = s.sentAt + time.Duration(c.takes(i))*time.Second
+			s.failure = map[int]string{10: "no answer", 12: "no answer", 14: "no answer"}[i]
+			r.recordOutcome(s)
 		}
 		spells := r.finish(125 * time.Second)
 		require.Len(t, spells, 1, c.name)
 		assert.Equal(t, time.Duration(c.to)*time.Second, spells[0].To, c.name)
 		assert.Equal(t, []int{c.sent, 3}, []int{spells[0].Sent, spells[0].Failed}, c.name)
-		assert.False(t, spells[0].Fails(30*time.Second), c.name)
+		assert.False(t, spells[0].IsFailingAt(30*time.Second), c.name)
 	}
 }
 
 // A third of the requests fail. While one request is still in flight, the successes in the meantime do not end the
 // outage.
-func TestARequestWithoutAnAnswerKeepsASpellOpen(t *testing.T) {
-	met := newRecord(&scenario.Traffic{})
+func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
+	met := newProbeStats(&scenario.Traffic{})
 	for i := range 40 {
 		s := met.send(time.Duration(i) * time.Second / 5)
 		if i == 30 { // this request never completes
 			continue
 		}
-		if s.ended = s.at; i < 15 && i%3 == 0 {
-			s.what = "no answer"
+		if s.endedAt = s.sentAt; i < 15 && i%3 == 0 {
+			s.failure = "no answer"
 		}
-		met.note(s)
+		met.recordOutcome(s)
 	}
 	spells := met.finish(8 * time.Second)
 	require.Len(t, spells, 1)
-	assert.True(t, spells[0].Open)
+	assert.True(t, spells[0].Ongoing)
 }

@@ -22,20 +22,20 @@ import (
 // RunUntilPrompt advances an interactive session to the given scenario time and prepares it for typed commands. Steps
 // that have not started are skipped unless SetStepsContinue is enabled. A running command continues as if in another
 // terminal.
-func (r *Run) PlayUntil(at time.Duration) error {
-	if err := r.Reach(at); err != nil {
+func (r *ScenarioRun) RunUntilPrompt(at time.Duration) error {
+	if err := r.RunUntil(at); err != nil {
 		return err
 	}
-	r.leave()
+	r.detachFromScenario()
 	return nil
 }
 
 // RunUntil advances the simulation to the given scenario time, or to the end of the run if that comes first.
-func (r *Run) Reach(at time.Duration) error {
+func (r *ScenarioRun) RunUntil(at time.Duration) error {
 	reached := at == 0
 	if !reached {
-		r.boundaries = append(r.boundaries, boundary{at: at, fire: func(time.Duration) { reached = true }})
-		r.sortBoundaries()
+		r.scheduled = append(r.scheduled, scheduledAction{at: at, fire: func(time.Duration) { reached = true }})
+		r.sortScheduled()
 	}
 	for !reached && !r.Ended() {
 		if err := r.Step(); err != nil {
@@ -46,7 +46,7 @@ func (r *Run) Reach(at time.Duration) error {
 }
 
 // RunSteps advances the simulation until the scenario's last step has finished.
-func (r *Run) PlaySteps() error {
+func (r *ScenarioRun) RunSteps() error {
 	for !r.steps.done {
 		if err := r.Step(); err != nil {
 			return err
@@ -56,7 +56,7 @@ func (r *Run) PlaySteps() error {
 }
 
 // Phase is a section of a run, such as the grading of a drill, that has its own time zero, steps and expectations.
-type Part struct {
+type Phase struct {
 	Steps  []scenario.Step
 	Expect []scenario.Expectation
 	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
@@ -64,53 +64,53 @@ type Part struct {
 	Cluster shell.Cluster
 	// OnExaminer runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
 	// programs on any machine. It requires Options.WithExaminer.
-	Examines bool
+	OnExaminer bool
 }
 
 // StartPhase starts a new phase of the run on the same cluster. The current time becomes time zero, undecided
 // expectations are dropped, and probe statistics are reset. Running commands and pods continue.
-func (r *Run) Next(p Part) error {
+func (r *ScenarioRun) StartPhase(p Phase) error {
 	s := *r.Scenario
 	s.Steps, s.Expect, s.OpenEnded, s.PromptAt, s.Duration = p.Steps, p.Expect, false, 0, nil
 	if p.Length > 0 {
 		s.Duration = &p.Length
 	}
-	if r.examiner != nil && !r.later {
-		r.copyFiles()
-		r.keepScripts()
+	if r.examiner != nil && !r.inLaterPhase {
+		r.copyFilesToExaminer()
+		r.snapshotScripts()
 	}
 	played := r.Now()
-	r.Start, r.floor, r.later = r.Start.Add(played), 0, true
-	r.Scenario, r.trackers, r.boundaries, r.clocked, r.rest = &s, nil, nil, false, nil
+	r.Start, r.minNow, r.inLaterPhase = r.Start.Add(played), 0, true
+	r.Scenario, r.trackers, r.scheduled, r.usesTime, r.remaining = &s, nil, nil, false, nil
 	if p.Cluster != nil {
 		r.Cluster = p.Cluster
 	}
-	if p.Examines {
-		r.examine()
+	if p.OnExaminer {
+		r.switchToExaminer()
 	}
 	r.sessions = map[string]*shell.Session{}
 	for _, probe := range r.probes {
-		probe.met, probe.begins = probe.met.next(), max(0, probe.begins-played)
-		probe.met.lastOK, probe.met.sentOK = probe.begins, probe.begins
+		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-played)
+		probe.stats.lastOK, probe.stats.lastOKSentAt = probe.startAt, probe.startAt
 	}
 	r.world.Changes().Touch(truth.Traffic)
-	for _, a := range r.awaited {
-		r.expect(a.cond)
+	for _, a := range r.waiters {
+		r.scheduleBreakpoints(a.cond)
 	}
-	if err := r.plan(); err != nil {
+	if err := r.initPhase(); err != nil {
 		return err
 	}
 	r.begin()
-	for len(p.Steps) == 0 && len(r.boundaries) > 0 && r.boundaries[0].at == 0 { // open the expectations' windows before the user can type
-		first := r.boundaries[0]
-		r.boundaries = r.boundaries[1:]
+	for len(p.Steps) == 0 && len(r.scheduled) > 0 && r.scheduled[0].at == 0 { // open the expectations' windows before the user can type
+		first := r.scheduled[0]
+		r.scheduled = r.scheduled[1:]
 		first.fire(0)
 	}
 	return nil
 }
 
 // Verdicts returns the current result of each expectation. Pending expectations have the verdict Undecided.
-func (r *Run) Verdicts() []ExpectationResult {
+func (r *ScenarioRun) Verdicts() []ExpectationResult {
 	var all []ExpectationResult
 	for _, t := range r.trackers {
 		all = append(all, t.result)
@@ -119,7 +119,7 @@ func (r *Run) Verdicts() []ExpectationResult {
 }
 
 // Holds reports whether a condition currently holds. An invalid condition does not hold.
-func (r *Run) Holds(c scenario.Condition) bool {
+func (r *ScenarioRun) Holds(c scenario.Condition) bool {
 	cond, issues := r.language.Compile(string(c))
 	if issues != nil {
 		return false
@@ -130,14 +130,14 @@ func (r *Run) Holds(c scenario.Condition) bool {
 
 // CompileCondition compiles a condition over the cluster's actual state. The returned function reports whether it
 // currently holds, and has no side effects.
-func (r *Run) Ask(text string) (now func() bool, err error) {
+func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error) {
 	cond, issues := r.language.Compile(text)
 	if len(issues) > 0 {
 		return nil, errors.New(issues[0].Message)
 	}
 	asked, seen, held := false, uint64(0), false
 	return func() bool {
-		if total := r.world.Changes().Total; !asked || total != seen || cond.Clock {
+		if total := r.world.Changes().Total; !asked || total != seen || cond.UsesTime {
 			value, _ := cond.Evaluate(r.observer)
 			asked, seen, held = true, total, value.Holds
 		}
@@ -147,7 +147,7 @@ func (r *Run) Ask(text string) (now func() bool, err error) {
 
 // Evaluate returns the current value of a condition. It fails if the condition does not compile, or cannot be evaluated,
 // for example because it looks up a key that does not exist.
-func (r *Run) Evaluate(text string) (bool, error) {
+func (r *ScenarioRun) Evaluate(text string) (bool, error) {
 	cond, issues := r.language.Compile(text)
 	if len(issues) > 0 {
 		return false, errors.New(issues[0].Message)
@@ -160,8 +160,8 @@ func (r *Run) Evaluate(text string) (bool, error) {
 }
 
 // StepStartTime returns the scenario time at which the named step started. ok is false if it has not started.
-func (r *Run) Began(step string) (at time.Duration, ok bool) {
-	for _, run := range r.steps.list {
+func (r *ScenarioRun) StepStartTime(step string) (at time.Duration, ok bool) {
+	for _, run := range r.steps.started {
 		if run.Name == step {
 			return run.began, true
 		}
@@ -170,7 +170,7 @@ func (r *Run) Began(step string) (at time.Duration, ok bool) {
 }
 
 // RecordedCommand is a command that a user typed, with everything needed to replay it.
-type Line struct {
+type RecordedCommand struct {
 	Run       string
 	Input     string         // the keyboard input that the command read
 	Interrupt *time.Duration // time from the command's start until Ctrl-C was pressed; nil if it was not
@@ -178,25 +178,25 @@ type Line struct {
 }
 
 // TypedCommand is a handle to a command that was typed into an interactive session.
-type Typed struct {
-	run  *Run
-	step int
-	runs *stepRun // cached result of findStepRun; nil until the command is known to have started
+type TypedCommand struct {
+	run     *ScenarioRun
+	step    int
+	started *stepRun // cached result of findStepRun; nil until the command is known to have started
 }
 
 // TypeCommand starts a command on the admin machine, in a second terminal if another command is still running. The
 // caller should advance the run only until the command finishes: virtual time must not pass at the prompt, so that a
 // saved session replays exactly. To let time pass, first call RunUntilPrompt with a time at which no event is
 // scheduled.
-func (r *Run) Type(command string) *Typed {
+func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 	r.steps.detach()
-	return r.begins(scenario.Step{Name: scenario.FirstLine(command), Run: command})
+	return r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command})
 }
 
 // startStepNow appends a step to the scenario and starts it at the current time.
-func (r *Run) begins(step scenario.Step) *Typed {
+func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s := r.Scenario
-	step.Exit, step.At = scenario.Exit{Any: true}, r.Idle()
+	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.IdleTime()
 	named := step.Name != scenario.FirstLine(step.Run) // explicit names must be unique; other steps are named after their command
 	taken := func(o scenario.Step) bool { return o.Name == step.Name }
 	for name, n := step.Name, 2; named && slices.ContainsFunc(s.Steps, taken); n++ {
@@ -204,12 +204,12 @@ func (r *Run) begins(step scenario.Step) *Typed {
 	}
 	s.Steps = append(s.Steps, step)
 	r.steps.done = false
-	r.steps.begin()
-	return &Typed{run: r, step: len(s.Steps) - 1}
+	r.steps.scheduleNext()
+	return &TypedCommand{run: r, step: len(s.Steps) - 1}
 }
 
 // IdleTime returns the current scenario time if it is later than the last event, or nil if an event ran at this time.
-func (r *Run) Idle() *time.Duration {
+func (r *ScenarioRun) IdleTime() *time.Duration {
 	if now := r.Now(); now > r.Kernel.Now().Sub(r.Start) {
 		return &now
 	}
@@ -217,16 +217,16 @@ func (r *Run) Idle() *time.Duration {
 }
 
 // ReplayInput gives a newly typed command the keyboard input and the Ctrl-C from a recording.
-func (t *Typed) Again(line Line) {
-	step := t.kept()
+func (t *TypedCommand) ReplayInput(line RecordedCommand) {
+	step := t.scenarioStep()
 	step.Input, step.Interrupt = line.Input, line.Interrupt
 	session := t.run.Session(spec.Admin)
-	live := shell.Live{}
+	live := shell.LiveIO{}
 	if session.Live != nil {
 		live = *session.Live
 	}
 	left := line.Input
-	live.Typist = func() (string, bool) {
+	live.ReadLine = func() (string, bool) {
 		next, rest, more := strings.Cut(left, "\n")
 		if left = rest; !more {
 			return "", false
@@ -238,7 +238,7 @@ func (t *Typed) Again(line Line) {
 
 // Wait advances the simulation until the command finishes or the run ends. If stop is not nil, it is called after each
 // event, and returning true interrupts the command like Ctrl-C.
-func (t *Typed) Play(stop func() bool) error {
+func (t *TypedCommand) Wait(stop func() bool) error {
 	for !t.Done() && !t.run.Ended() {
 		if err := t.run.Step(); err != nil {
 			return err
@@ -253,56 +253,56 @@ func (t *Typed) Play(stop func() bool) error {
 }
 
 // findStepRun returns the command's running step, or nil if it has not started.
-func (t *Typed) begun() *stepRun {
-	for i := len(t.run.steps.list) - 1; t.runs == nil && i >= 0; i-- {
-		if run := t.run.steps.list[i]; run.number == t.step {
-			t.runs = run
+func (t *TypedCommand) findStepRun() *stepRun {
+	for i := len(t.run.steps.started) - 1; t.started == nil && i >= 0; i-- {
+		if run := t.run.steps.started[i]; run.index == t.step {
+			t.started = run
 		}
 	}
-	return t.runs
+	return t.started
 }
 
 // scenarioStep returns the scenario step in which the command is recorded.
-func (t *Typed) kept() *scenario.Step {
-	if run := t.begun(); run != nil {
+func (t *TypedCommand) scenarioStep() *scenario.Step {
+	if run := t.findStepRun(); run != nil {
 		return run.Step
 	}
 	return &t.run.Scenario.Steps[t.step]
 }
 
 // Done reports whether the command has finished.
-func (t *Typed) Done() bool {
-	run := t.begun()
+func (t *TypedCommand) Done() bool {
+	run := t.findStepRun()
 	return run != nil && run.ended
 }
 
 // Exit returns the command's exit status, or -1 if it has not finished.
-func (t *Typed) Exit() int {
+func (t *TypedCommand) Exit() int {
 	if !t.Done() {
 		return -1
 	}
-	return t.begun().result.Exit
+	return t.findStepRun().result.Exit
 }
 
 // Result returns the command's output and exit status. The status is -1 until the command has finished.
-func (t *Typed) Result() StepResult {
+func (t *TypedCommand) Result() StepResult {
 	if !t.Done() {
 		return StepResult{Exit: -1}
 	}
-	return t.begun().result
+	return t.findStepRun().result
 }
 
 // RecordInput stores the keyboard input that the command read, so that a replay can supply the same input.
-func (t *Typed) Read(text string) { t.kept().Input = text }
+func (t *TypedCommand) RecordInput(text string) { t.scenarioStep().Input = text }
 
 // Recorded returns the command in a form that can be replayed.
-func (t *Typed) Line() Line {
-	step := t.kept()
-	return Line{step.Run, step.Input, step.Interrupt, step.At}
+func (t *TypedCommand) Recorded() RecordedCommand {
+	step := t.scenarioStep()
+	return RecordedCommand{step.Run, step.Input, step.Interrupt, step.At}
 }
 
 // Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
-func (t *Typed) Interrupt() error {
+func (t *TypedCommand) Interrupt() error {
 	r := t.run
 	for at, more := r.Kernel.NextAt(); more && at <= r.Kernel.Now(); at, more = r.Kernel.NextAt() {
 		if t.Done() {
@@ -312,7 +312,7 @@ func (t *Typed) Interrupt() error {
 			return err
 		}
 	}
-	run := t.begun()
+	run := t.findStepRun()
 	if run == nil || run.ended {
 		return nil
 	}
@@ -323,15 +323,15 @@ func (t *Typed) Interrupt() error {
 }
 
 // CloseTerminal interrupts the command if it is still running, without recording a Ctrl-C for replay.
-func (t *Typed) End() {
-	if run := t.begun(); run != nil && !run.ended {
+func (t *TypedCommand) CloseTerminal() {
+	if run := t.findStepRun(); run != nil && !run.ended {
 		run.session.Interrupt()
 	}
 }
 
 // EndAfter makes an interactive session or phase end after the given additional time. The caller must then call Step
 // until Ended returns true.
-func (r *Run) Leave(after time.Duration) {
+func (r *ScenarioRun) EndAfter(after time.Duration) {
 	end := max(r.Now()+after, time.Nanosecond)
 	r.Scenario.Duration, r.Scenario.OpenEnded = &end, false
 }
@@ -339,22 +339,22 @@ func (r *Run) Leave(after time.Duration) {
 // Save returns a scenario file that exactly replays the session so far. The file pins the Kubernetes release, so a new
 // default does not affect it. savedBy is the ksim version. copiedFrom optionally renames the files in
 // Scenario.CopiedFrom, relative to the new file.
-func (r *Run) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
-	return r.SaveWith(savedBy, gateway.Recording(r.received), copiedFrom...)
+func (r *ScenarioRun) Save(savedBy string, copiedFrom ...string) ([]byte, error) {
+	return r.SaveWithClients(savedBy, gateway.FormatRecording(r.received), copiedFrom...)
 }
 
 // SaveWithClients is like Save but takes the value of the "clients" section: either a recording or the name of a file
 // that contains one.
-func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
+func (r *ScenarioRun) SaveWithClients(savedBy, clients string, copiedFrom ...string) ([]byte, error) {
 	s := r.Scenario
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "name", Value: s.Name}, {Key: "title", Value: "A saved session"},
-		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.saveUntil().String()}}
+		{Key: "savedBy", Value: savedBy}, {Key: "seed", Value: r.Seed}, {Key: "duration", Value: r.savedDuration().String()}}
 	document := s.Document()
 	if s.Dump == nil { // a copied cluster gets its release from the dump
 		document.Put([]string{"cluster", "kubernetes"}, s.Release())
 	}
 	s.RenameCopiedFiles(document, copiedFrom)
-	for _, item := range document.Formed().Pairs {
+	for _, item := range document.ResolveAll().Pairs {
 		if key := item.Key.Text; key == "cluster" || key == "traffic" {
 			file = append(file, yaml.MapItem{Key: key, Value: item.Value})
 		}
@@ -377,8 +377,8 @@ func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, e
 		file = append(file, yaml.MapItem{Key: "files", Value: files})
 	}
 	var steps []yaml.MapSlice
-	for _, step := range r.steps.list {
-		steps = append(steps, step.saved(s.Spec))
+	for _, step := range r.steps.started {
+		steps = append(steps, step.toYAML(s.Spec))
 	}
 	if len(steps) > 0 {
 		file = append(file, yaml.MapItem{Key: "steps", Value: steps})
@@ -401,7 +401,7 @@ func (r *Run) SaveWith(savedBy, clients string, copiedFrom ...string) ([]byte, e
 
 // savedDuration returns the duration for a saved session: up to a millisecond after now and before the next event, so
 // that a command typed now still starts on replay.
-func (r *Run) saveUntil() time.Duration {
+func (r *ScenarioRun) savedDuration() time.Duration {
 	end := r.Now().Truncate(time.Millisecond) + time.Millisecond
 	if next, more := r.NextAt(); more && next <= end {
 		end = next - 1
@@ -410,7 +410,7 @@ func (r *Run) saveUntil() time.Duration {
 }
 
 // toYAML returns the step as it is written in a saved session.
-func (run *stepRun) saved(cluster *spec.Cluster) yaml.MapSlice {
+func (run *stepRun) toYAML(cluster *spec.ClusterSpec) yaml.MapSlice {
 	var item yaml.MapSlice
 	add := func(key string, value any) { item = append(item, yaml.MapItem{Key: key, Value: value}) }
 	if run.Name != scenario.FirstLine(run.Script()) {
@@ -447,55 +447,55 @@ func (run *stepRun) saved(cluster *spec.Cluster) yaml.MapSlice {
 }
 
 // conditionWaiter is a shell command that is blocked until a condition holds.
-type awaited struct {
+type conditionWaiter struct {
 	cond *condition.Condition
 	held *sim.Future[struct{}]
 	proc *sim.Proc
 }
 
 // awaitingCluster extends a shell.Cluster so that its commands can wait for CEL conditions.
-type judged struct {
+type awaitingCluster struct {
 	shell.Cluster
-	run *Run
+	run *ScenarioRun
 }
 
 // Await blocks p until a condition over the cluster's actual state holds. It returns an error if the condition does not
 // compile or is too expensive to evaluate.
-func (j judged) Await(p *sim.Proc, text string) error {
+func (j awaitingCluster) Await(p *sim.Proc, text string) error {
 	r := j.run
 	cond, issues := r.language.Compile(text)
 	if len(issues) > 0 {
 		return fmt.Errorf("%s", issues[0].Message)
 	}
 	switch value, _ := cond.Evaluate(r.observer); {
-	case value.GivenUp:
+	case value.TooExpensive:
 		return errors.New(value.Err)
 	case value.Holds:
 		return nil
 	}
-	r.expect(cond)
+	r.scheduleBreakpoints(cond)
 	cause, held := r.Kernel.Cause(), sim.NewFuture[struct{}]()
-	r.awaited = append(r.awaited, &awaited{cond, held, p})
+	r.waiters = append(r.waiters, &conditionWaiter{cond, held, p})
 	_, err := held.Await(p, sim.Forever)
 	p.Because(cause)
 	return err
 }
 
 // wakeWaiters resumes the commands whose conditions now hold.
-func (r *Run) lookForAwaited(changed bool) {
-	left := r.awaited[:0]
-	for _, a := range r.awaited {
+func (r *ScenarioRun) wakeWaiters(changed bool) {
+	left := r.waiters[:0]
+	for _, a := range r.waiters {
 		if !a.proc.Scope().Alive() {
 			continue
 		}
-		if changed || a.cond.Clock {
+		if changed || a.cond.UsesTime {
 			if value, _ := a.cond.Evaluate(r.observer); value.Holds {
-				r.Kernel.Outside(func() { a.held.Resolve(struct{}{}, nil) })
+				r.Kernel.RunExternal(func() { a.held.Resolve(struct{}{}, nil) })
 				continue
 			}
 		}
 		left = append(left, a)
 	}
-	clear(r.awaited[len(left):])
-	r.awaited = left
+	clear(r.waiters[len(left):])
+	r.waiters = left
 }

@@ -15,7 +15,7 @@ import (
 // Decodable.
 type Decoder struct {
 	Problems *Problems
-	places   map[any]*Node
+	nodes    map[any]*Node
 	key      string
 }
 
@@ -27,41 +27,41 @@ type Decodable interface {
 
 // NewDecoder returns a Decoder that reports errors to problems.
 func NewDecoder(problems *Problems) *Decoder {
-	return &Decoder{Problems: problems, places: map[any]*Node{}}
+	return &Decoder{Problems: problems, nodes: map[any]*Node{}}
 }
 
 // NodeOf returns the node from which the value at pointer was decoded, or nil if the file did not set it.
-func (d *Decoder) Place(pointer any) *Node { return d.places[pointer] }
+func (d *Decoder) NodeOf(pointer any) *Node { return d.nodes[pointer] }
 
 // Key returns the map key, such as "workers", whose value a Decodable is currently decoding.
 func (d *Decoder) Key() string { return d.key }
 
 // Decode decodes n into the value that pointer points to.
-func (d *Decoder) Decode(n *Node, pointer any) { d.value(n, reflect.ValueOf(pointer).Elem(), "") }
+func (d *Decoder) Decode(n *Node, pointer any) { d.decodeValue(n, reflect.ValueOf(pointer).Elem(), "") }
 
 // DecodeValue is like Decode, but its error messages name the current key. A Decodable uses it to decode its whole
 // value as a scalar.
 func (d *Decoder) DecodeValue(n *Node, pointer any) {
-	d.value(n, reflect.ValueOf(pointer).Elem(), d.key)
+	d.decodeValue(n, reflect.ValueOf(pointer).Elem(), d.key)
 }
 
 var durationType = reflect.TypeFor[time.Duration]()
 
 // decodeValue decodes n into v. what is the key to name in error messages, such as "duration".
-func (d *Decoder) value(n *Node, v reflect.Value, what string) {
+func (d *Decoder) decodeValue(n *Node, v reflect.Value, what string) {
 	if v.Kind() == reflect.Pointer {
 		if n.Kind == Null {
 			return
 		}
 		v.Set(reflect.New(v.Type().Elem()))
-		d.value(n, v.Elem(), what)
+		d.decodeValue(n, v.Elem(), what)
 		return
 	}
-	if n.form != nil && slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Struct}, v.Kind()) {
-		n = n.form
+	if n.structured != nil && slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Struct}, v.Kind()) {
+		n = n.structured
 	}
 	pointer := v.Addr().Interface()
-	d.places[pointer] = n
+	d.nodes[pointer] = n
 	if own, ok := pointer.(Decodable); ok {
 		d.key = what
 		own.DecodeNode(d, n)
@@ -73,18 +73,18 @@ func (d *Decoder) value(n *Node, v reflect.Value, what string) {
 			v.SetInt(int64(length))
 		}
 	case v.Kind() == reflect.Struct:
-		d.structure(n, v, what)
+		d.decodeStruct(n, v, what)
 	case v.Kind() == reflect.Slice:
-		d.list(n, v, what)
+		d.decodeList(n, v, what)
 	case v.Kind() == reflect.Map:
-		d.mapping(n, v, what)
+		d.decodeMap(n, v, what)
 	default:
-		d.scalar(n, v, what)
+		d.decodeScalar(n, v, what)
 	}
 }
 
-func (d *Decoder) structure(n *Node, v reflect.Value, what string) {
-	if !d.Want(n, Map, what, "a map of "+strings.Join(Keys(v.Type()), ", ")) {
+func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
+	if !d.ExpectKind(n, Map, what, "a map of "+strings.Join(Keys(v.Type()), ", ")) {
 		return
 	}
 	fields := reflect.VisibleFields(v.Type())
@@ -93,7 +93,7 @@ func (d *Decoder) structure(n *Node, v reflect.Value, what string) {
 		if i < 0 || fields[i].Tag.Get("yaml") == "" {
 			keys := Keys(v.Type())
 			hint := Suggest(p.Key.Text, keys)
-			if section := sectionOf(p.Key.Text, v.Type()); hint == "" && section != "" {
+			if section := sectionWithKey(p.Key.Text, v.Type()); hint == "" && section != "" {
 				hint = " here: it belongs under " + section
 			}
 			near := Nearest(p.Key.Text, keys)
@@ -101,15 +101,15 @@ func (d *Decoder) structure(n *Node, v reflect.Value, what string) {
 			if len(near) < len(keys) {
 				more = " (ksim schema has all)"
 			}
-			d.Problems.At(p.Key, "unknown key %q%s; %s%s", clip(p.Key.Text), hint, allowed(near), more)
+			d.Problems.At(p.Key, "unknown key %q%s; %s%s", truncate(p.Key.Text), hint, formatAllowed(near), more)
 			continue
 		}
 		field := fields[i]
-		d.value(p.Value, v.FieldByIndex(field.Index), p.Key.Text)
+		d.decodeValue(p.Value, v.FieldByIndex(field.Index), p.Key.Text)
 		if choices := field.Tag.Get("oneof"); choices != "" && p.Value.Kind == Scalar {
 			list := strings.Split(choices, "|")
 			if !slices.Contains(list, p.Value.Text) {
-				d.Problems.At(p.Value, "%s: %s%s; %s", p.Key.Text, p.Value.Describe(), Suggest(p.Value.Text, list), allowed(list))
+				d.Problems.At(p.Value, "%s: %s%s; %s", p.Key.Text, p.Value.Describe(), Suggest(p.Value.Text, list), formatAllowed(list))
 			}
 		}
 	}
@@ -120,10 +120,10 @@ func (d *Decoder) structure(n *Node, v reflect.Value, what string) {
 	}
 }
 
-func allowed(words []string) string { return "allowed: " + strings.Join(words, ", ") }
+func formatAllowed(words []string) string { return "allowed: " + strings.Join(words, ", ") }
 
 // sectionWithKey returns the YAML key of the nested struct in t that has the given key, or "" if there is none.
-func sectionOf(key string, t reflect.Type) string {
+func sectionWithKey(key string, t reflect.Type) string {
 	for _, f := range reflect.VisibleFields(t) {
 		if inner := f.Type; inner.Kind() == reflect.Struct && slices.Contains(Keys(inner), key) {
 			return f.Tag.Get("yaml")
@@ -143,39 +143,39 @@ func Keys(t reflect.Type) []string {
 	return keys
 }
 
-func (d *Decoder) list(n *Node, v reflect.Value, what string) {
+func (d *Decoder) decodeList(n *Node, v reflect.Value, what string) {
 	if n.Kind == Null {
 		return
 	}
-	if !d.Want(n, List, what, "a list") {
+	if !d.ExpectKind(n, List, what, "a list") {
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Items), len(n.Items)))
 	for i, item := range n.Items {
-		d.value(item, v.Index(i), what)
+		d.decodeValue(item, v.Index(i), what)
 	}
 }
 
 // decodeMap decodes a YAML map into a Go map with string keys.
-func (d *Decoder) mapping(n *Node, v reflect.Value, what string) {
+func (d *Decoder) decodeMap(n *Node, v reflect.Value, what string) {
 	if n.Kind == Null {
 		return
 	}
-	if !d.Want(n, Map, what, "a map") {
+	if !d.ExpectKind(n, Map, what, "a map") {
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
 	for _, p := range n.Pairs {
 		item := reflect.New(v.Type().Elem())
-		d.value(p.Value, item.Elem(), p.Key.Text)
+		d.decodeValue(p.Value, item.Elem(), p.Key.Text)
 		v.SetMapIndex(reflect.ValueOf(p.Key.Text), item.Elem())
 	}
 }
 
-func (d *Decoder) scalar(n *Node, v reflect.Value, what string) {
+func (d *Decoder) decodeScalar(n *Node, v reflect.Value, what string) {
 	wanted := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "true or false", reflect.Int: "a whole number",
 		reflect.Int64: "a whole number", reflect.Uint64: "a whole number, 0 or more"}[v.Kind()]
-	if !d.Want(n, Scalar, what, wanted) {
+	if !d.ExpectKind(n, Scalar, what, wanted) {
 		return
 	}
 	ok := true
@@ -208,7 +208,7 @@ func (d *Decoder) scalar(n *Node, v reflect.Value, what string) {
 
 // ExpectKind reports whether n has the given kind. If not, it records a problem that names the key (what) and the
 // expected form (wanted).
-func (d *Decoder) Want(n *Node, kind Kind, what, wanted string) bool {
+func (d *Decoder) ExpectKind(n *Node, kind Kind, what, wanted string) bool {
 	if n.Kind == kind {
 		return true
 	}
@@ -247,7 +247,7 @@ func (d *Decoder) ReadDuration(n *Node, what string) (length time.Duration, ok b
 
 // AnyScalar returns a string, number or boolean as a string. For any other node it records a problem and returns false.
 func (d *Decoder) AnyScalar(n *Node, what string) (text string, ok bool) {
-	if !d.Want(n, Scalar, what, "text or a number") {
+	if !d.ExpectKind(n, Scalar, what, "text or a number") {
 		return "", false
 	}
 	return n.Text, true

@@ -37,23 +37,23 @@ type Node struct {
 	Items        []*Node // a list's elements
 	Pairs        []Pair  // a map's entries, in file order
 
-	document *document
-	edits    []edit // the parameters that were substituted into Text
-	form     *Node  // the list or map that the node stands for, if it is a single parameter with such a value
+	document      *document
+	substitutions []substitution // the parameters that were substituted into Text
+	structured    *Node          // the list or map that the node stands for, if it is a single parameter with such a value
 }
 
 // Pair is one key-value entry of a YAML map.
 type Pair struct{ Key, Value *Node }
 
 // substitution records one ${name} parameter that was replaced in a scalar.
-type edit struct {
-	at, was, is int // offset in the original text, and the lengths before and after substitution
-	name, value string
+type substitution struct {
+	offset, oldLen, newLen int // offset in the original text, and the lengths before and after substitution
+	name, value            string
 }
 
 type document struct {
-	lines []string
-	grown int // total bytes added by parameter substitution
+	lines      []string
+	addedBytes int // total bytes added by parameter substitution
 }
 
 // Get returns the value for a key, or nil if n is nil, is not a map, or lacks the key.
@@ -90,7 +90,7 @@ func (n *Node) Describe() string {
 	case Map:
 		return "a map"
 	}
-	switch text := clip(n.Text); {
+	switch text := truncate(n.Text); {
 	case n.Style != Plain:
 		return "the text " + quote(text)
 	case IsNumber(n.Text):
@@ -104,7 +104,7 @@ func (n *Node) Describe() string {
 
 func quote(s string) string { return `"` + strings.ReplaceAll(s, "\n", `\n`) + `"` }
 
-func clip(s string) string {
+func truncate(s string) string {
 	if utf8.RuneCountInString(s) <= 40 {
 		return s
 	}
@@ -133,31 +133,31 @@ func (n *Node) IsText() bool {
 }
 
 // Substituted reports whether any parameter was substituted into the scalar.
-func (n *Node) Substituted() bool { return len(n.edits) > 0 }
+func (n *Node) Substituted() bool { return len(n.substitutions) > 0 }
 
 // Position returns the line and column of a byte offset in the scalar's text. If the exact position cannot be
 // determined, as in folded text, it returns the start of the scalar.
-func (n *Node) Place(offset int) (line, column int) {
-	offset = n.asWritten(offset)
-	text := n.document.writtenText(n)
+func (n *Node) Position(offset int) (line, column int) {
+	offset = n.originalOffset(offset)
+	text := n.document.originalText(n)
 	if offset < 0 || offset > len(text) {
 		offset = 0
 	}
 	before := text[:offset]
 	if n.Style == Block {
-		return n.placeInBlock(before)
+		return n.positionInBlock(before)
 	}
 	column = n.Column + utf8.RuneCountInString(before)
 	if n.Style == Quoted {
 		column++
 	}
-	if !n.document.standsAt(n, text) {
+	if !n.document.appearsVerbatim(n, text) {
 		return n.Line, n.Column
 	}
 	return n.Line, column
 }
 
-func (n *Node) placeInBlock(before string) (line, column int) {
+func (n *Node) positionInBlock(before string) (line, column int) {
 	first := n.Line // n.Line is 1-based, so lines[n.Line] is the line after the block indicator
 	indent := -1
 	for i := first; i < len(n.document.lines); i++ {
@@ -175,42 +175,42 @@ func (n *Node) placeInBlock(before string) (line, column int) {
 }
 
 // originalOffset converts an offset in the substituted text to the corresponding offset in the original text.
-func (n *Node) asWritten(offset int) int {
+func (n *Node) originalOffset(offset int) int {
 	shift := 0
-	for _, e := range n.edits {
-		start := e.at + shift // the offset of this substitution in the new text
+	for _, e := range n.substitutions {
+		start := e.offset + shift // the offset of this substitution in the new text
 		if offset < start {
 			break
 		}
-		if offset < start+e.is {
-			return e.at
+		if offset < start+e.newLen {
+			return e.offset
 		}
-		shift += e.is - e.was
+		shift += e.newLen - e.oldLen
 	}
 	return offset - shift
 }
 
 // originalText reconstructs a scalar's text before substitution, with each parameter replaced by filler of the same
 // length.
-func (d *document) writtenText(n *Node) string {
-	if len(n.edits) == 0 {
+func (d *document) originalText(n *Node) string {
+	if len(n.substitutions) == 0 {
 		return n.Text
 	}
 	var b strings.Builder
 	from := 0
 	written := 0
-	for _, e := range n.edits {
-		b.WriteString(n.Text[from : from+e.at-written])
-		b.WriteString(strings.Repeat("$", e.was))
-		from += e.at - written + e.is
-		written = e.at + e.was
+	for _, e := range n.substitutions {
+		b.WriteString(n.Text[from : from+e.offset-written])
+		b.WriteString(strings.Repeat("$", e.oldLen))
+		from += e.offset - written + e.newLen
+		written = e.offset + e.oldLen
 	}
 	b.WriteString(n.Text[from:])
 	return b.String()
 }
 
 // appearsVerbatim reports whether a scalar's text appears in the file on a single line and without escapes.
-func (d *document) standsAt(n *Node, text string) bool {
+func (d *document) appearsVerbatim(n *Node, text string) bool {
 	if n.Line < 1 || n.Line > len(d.lines) {
 		return false
 	}
@@ -223,7 +223,7 @@ func (d *document) standsAt(n *Node, text string) bool {
 		return false
 	}
 	there := string(line[start:])
-	if len(n.edits) > 0 {
+	if len(n.substitutions) > 0 {
 		return len(there) >= len(text)
 	}
 	return strings.HasPrefix(there, text)

@@ -7,41 +7,41 @@ import (
 )
 
 // ParamValue is the value of a ${name} parameter.
-type Value struct {
-	Text string
-	Form *Node // the parsed value if it is a list or a map; nil for scalars
+type ParamValue struct {
+	Text       string
+	Structured *Node // the parsed value if it is a list or a map; nil for scalars
 }
 
 // MaxSubstitutedBytes limits how many bytes parameter substitution may add to a file. A heuristic: a few times the
 // maximum file size.
-const MaxGrown = 4 * MaxBytes
+const MaxSubstitutedBytes = 4 * MaxBytes
 
 // ReadValue converts a YAML node to a parameter value. The text form of a list or map is JSON, which is also valid YAML
 // and CEL.
-func ReadValue(n *Node) Value {
+func ReadValue(n *Node) ParamValue {
 	if n.Kind != List && n.Kind != Map {
-		return Value{Text: n.Text}
+		return ParamValue{Text: n.Text}
 	}
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(n.plain()); err != nil {
-		return Value{Form: n} // unreachable: the value contains only maps, lists and scalars
+	if err := encoder.Encode(n.toJSONValue()); err != nil {
+		return ParamValue{Structured: n} // unreachable: the value contains only maps, lists and scalars
 	}
-	return Value{Text: strings.TrimSpace(text.String()), Form: n}
+	return ParamValue{Text: strings.TrimSpace(text.String()), Structured: n}
 }
 
 // ParseValue parses a parameter value given on the command line, which replaces the node at and takes its position.
 // Text in brackets or braces can also be used as a list or a map.
-func ParseValue(text string, at *Node) Value {
-	v := Value{Text: text}
+func ParseValue(text string, at *Node) ParamValue {
+	v := ParamValue{Text: text}
 	if !strings.HasPrefix(text, "[") && !strings.HasPrefix(text, "{") {
 		return v
 	}
 	problems := &Problems{}
 	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != Scalar {
-		form.moveTo(at)
-		if v.Form = form; at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
+		form.setPosition(at)
+		if v.Structured = form; at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
 			return ReadValue(form)
 		}
 	}
@@ -51,8 +51,8 @@ func ParseValue(text string, at *Node) Value {
 // Put sets the value at a path of keys, creating intermediate maps as needed. New nodes take the position of the
 // closest existing ancestor.
 func (n *Node) Put(path []string, text string) {
-	if n.form != nil {
-		n = n.form
+	if n.structured != nil {
+		n = n.structured
 	}
 	if n.Kind != Map { // replace a null or any other non-map value
 		*n = Node{Kind: Map, Line: n.Line, Column: n.Column, document: n.document}
@@ -65,8 +65,8 @@ func (n *Node) Put(path []string, text string) {
 		value.Put(path[1:], text)
 		return
 	}
-	if v := ParseValue(text, value); v.Form != nil {
-		*value = *v.Form
+	if v := ParseValue(text, value); v.Structured != nil {
+		*value = *v.Structured
 		return
 	}
 	*value = Node{Kind: Scalar, Line: value.Line, Column: value.Column, Text: text, document: value.document}
@@ -74,7 +74,7 @@ func (n *Node) Put(path []string, text string) {
 
 // WithDefaults returns a copy of a map with the keys in without removed, and with entries from the map from added for
 // any keys that are then missing. Entries from another file take the position of at.
-func (n *Node) Filled(without []string, from, at *Node) *Node {
+func (n *Node) WithDefaults(without []string, from, at *Node) *Node {
 	filled := *n
 	filled.Pairs = slices.DeleteFunc(slices.Clone(n.Pairs), func(p Pair) bool {
 		return slices.Contains(without, p.Key.Text)
@@ -82,8 +82,8 @@ func (n *Node) Filled(without []string, from, at *Node) *Node {
 	for _, p := range from.Pairs {
 		if filled.Get(p.Key.Text) == nil {
 			if p.Key.document != n.document {
-				p.Key.moveTo(at)
-				p.Value.moveTo(at)
+				p.Key.setPosition(at)
+				p.Value.setPosition(at)
 			}
 			filled.Pairs = append(filled.Pairs, p)
 		}
@@ -92,37 +92,37 @@ func (n *Node) Filled(without []string, from, at *Node) *Node {
 }
 
 // setPosition gives a node and all its descendants the file position of another node.
-func (n *Node) moveTo(at *Node) {
+func (n *Node) setPosition(at *Node) {
 	if n == nil {
 		return
 	}
 	n.Line, n.Column, n.document = at.Line, at.Column, at.document
 	for _, item := range n.Items {
-		item.moveTo(at)
+		item.setPosition(at)
 	}
 	for _, p := range n.Pairs {
-		p.Key.moveTo(at)
-		p.Value.moveTo(at)
+		p.Key.setPosition(at)
+		p.Value.setPosition(at)
 	}
 }
 
 // toJSONValue converts the node to a value that encoding/json can marshal.
-func (n *Node) plain() any {
+func (n *Node) toJSONValue() any {
 	switch n.Kind {
 	case List:
 		items := make([]any, len(n.Items))
 		for i, item := range n.Items {
-			items[i] = item.plain()
+			items[i] = item.toJSONValue()
 		}
 		return items
 	case Map:
 		pairs := map[string]any{}
 		for _, p := range n.Pairs {
-			pairs[p.Key.Text] = p.Value.plain()
+			pairs[p.Key.Text] = p.Value.toJSONValue()
 		}
 		return pairs
 	case Scalar:
-		if n.meansNumber() && json.Valid([]byte(n.Text)) {
+		if n.isNumberOrBool() && json.Valid([]byte(n.Text)) {
 			return json.RawMessage(n.Text)
 		}
 		return n.Text
@@ -144,7 +144,7 @@ func (n *Node) size() int {
 
 // Parameters holds the callbacks that Substitute uses to resolve ${name} references.
 type Parameters struct {
-	Value func(name string) (Value, bool)
+	Value func(name string) (ParamValue, bool)
 	// Unknown, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
 	Unknown func(n *Node, offset int, name string)
 	// TooLarge is called once if substitution exceeds the size limit.
@@ -169,7 +169,7 @@ func (n *Node) Substitute(p *Parameters) {
 }
 
 func (n *Node) substitute(p *Parameters) {
-	if n.edits != nil || !strings.Contains(n.Text, "${") {
+	if n.substitutions != nil || !strings.Contains(n.Text, "${") {
 		return
 	}
 	var b strings.Builder
@@ -183,14 +183,14 @@ func (n *Node) substitute(p *Parameters) {
 		if value, ok := p.Value(name); !ok && p.Unknown != nil {
 			p.Unknown(n, at, name)
 		} else if ok {
-			if !n.grow(value, p) {
-				n.edits = nil
+			if !n.accountForGrowth(value, p) {
+				n.substitutions = nil
 				return
 			}
 			if at == 0 && next == len(text) {
-				n.form = value.Form
+				n.structured = value.Structured
 			}
-			n.edits = append(n.edits, edit{at, end + 1, len(value.Text), name, value.Text})
+			n.substitutions = append(n.substitutions, substitution{at, end + 1, len(value.Text), name, value.Text})
 			b.WriteString(text[done:at])
 			b.WriteString(value.Text)
 			done = next
@@ -204,17 +204,17 @@ func (n *Node) substitute(p *Parameters) {
 
 // accountForGrowth adds a value's size to the document's substitution total. It returns false if that exceeds the
 // limit.
-func (n *Node) grow(value Value, p *Parameters) bool {
-	before := n.document.grown
-	n.document.grown += len(value.Text)
-	if value.Form != nil {
-		n.document.grown += value.Form.size()
+func (n *Node) accountForGrowth(value ParamValue, p *Parameters) bool {
+	before := n.document.addedBytes
+	n.document.addedBytes += len(value.Text)
+	if value.Structured != nil {
+		n.document.addedBytes += value.Structured.size()
 	}
-	if n.document.grown <= MaxGrown {
+	if n.document.addedBytes <= MaxSubstitutedBytes {
 		return true
 	}
-	if before <= MaxGrown && p.TooLarge != nil {
-		p.TooLarge(n, MaxGrown)
+	if before <= MaxSubstitutedBytes && p.TooLarge != nil {
+		p.TooLarge(n, MaxSubstitutedBytes)
 	}
 	return false
 }

@@ -15,10 +15,10 @@ import (
 
 // Limits on input files. Heuristics: a hundred times what a long scenario needs, and still quick to parse.
 const (
-	MaxBytes  = 1 << 20
-	MaxBeside = 1 << 28 // size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
-	MaxValues = 100_000 // values in a scenario, with aliases expanded
-	MaxLevels = 100
+	MaxBytes               = 1 << 20
+	MaxReferencedFileBytes = 1 << 28 // size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
+	MaxValues              = 100_000 // values in a scenario, with aliases expanded
+	MaxLevels              = 100
 )
 
 // maxMapKeys limits the keys of one map, because the parser takes time that is quadratic in their number.
@@ -33,7 +33,7 @@ type dialect struct {
 }
 
 // NormalizeText removes a leading byte order mark and converts CRLF line endings to LF.
-func Unmarked(data []byte) string {
+func NormalizeText(data []byte) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(data), "\ufeff"), "\r\n", "\n")
 }
 
@@ -55,11 +55,11 @@ func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
 		return nil
 	}
 	if !utf8.Valid(data) {
-		line, column := invalidAt(data)
+		line, column := invalidUTF8Position(data)
 		problems.Add(line, column, "not UTF-8 text")
 		return nil
 	}
-	text := Unmarked(data)
+	text := NormalizeText(data)
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if at := strings.IndexFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }); at >= 0 {
@@ -67,7 +67,7 @@ func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
 			return nil
 		}
 	}
-	if line, column, deep := tooDeep(text); deep {
+	if line, column, deep := findExcessiveNesting(text); deep {
 		problems.Add(line, column, "nested more than %d levels deep", MaxLevels)
 		return nil
 	}
@@ -75,12 +75,12 @@ func parseDocument(data []byte, rules dialect, problems *Problems) *Node {
 }
 
 // explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them.
-func explain(message string) string {
+func explainSyntaxError(message string) string {
 	switch {
 	case strings.HasPrefix(message, "found character '\t'"):
 		return "a tab; YAML is indented with spaces"
 	case strings.HasPrefix(message, "found invalid tag character"), message == "unexpected scalar value type":
-		return "a word that begins with ! is a tag; " + quoted
+		return "a word that begins with ! is a tag; " + quoteConditionHint
 	case strings.HasPrefix(message, "mapping value is not allowed"):
 		return `a second ": " in one line; text that contains it must be in quotes: title: "The shop: all pods run"`
 	case strings.HasPrefix(message, "value is not allowed in this context. map key-value"):
@@ -96,7 +96,7 @@ func explain(message string) string {
 }
 
 // quoteConditionHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
-const quoted = "a condition with ! must be in quotes"
+const quoteConditionHint = "a condition with ! must be in quotes"
 
 func parse(text string, lines []string, rules dialect, problems *Problems) (root *Node) {
 	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
@@ -120,7 +120,7 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 	if err != nil {
 		var syntax *yaml.SyntaxError
 		if errors.As(err, &syntax) && syntax.Token != nil && syntax.Token.Position != nil {
-			problems.Add(syntax.Token.Position.Line, syntax.Token.Position.Column, "not YAML: %s", explain(syntax.Message))
+			problems.Add(syntax.Token.Position.Line, syntax.Token.Position.Column, "not YAML: %s", explainSyntaxError(syntax.Message))
 		} else {
 			problems.Add(1, 1, "not YAML: %s", firstLine(err.Error()))
 		}
@@ -142,7 +142,7 @@ func parse(text string, lines []string, rules dialect, problems *Problems) (root
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
-	b := &builder{problems: problems, rules: rules, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
+	b := &treeBuilder{problems: problems, rules: rules, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
 	if len(bodies) > 1 {
 		start := bodies[1].Body.GetToken().Position
 		problems.Add(start.Line, start.Column, "a second document; a file holds one scenario")
@@ -183,25 +183,25 @@ func oversizedMap(tokens token.Tokens) *token.Position {
 }
 
 // treeBuilder converts a goccy/go-yaml syntax tree to Nodes.
-type builder struct {
-	problems *Problems
-	anchors  map[string]ast.Node
-	open     []string // aliases currently being resolved, for cycle detection
-	count    int
-	aliased  int // how many of the counted values come from aliases
-	rules    dialect
-	full     bool
-	document *document
+type treeBuilder struct {
+	problems      *Problems
+	anchors       map[string]ast.Node
+	activeAliases []string // aliases currently being resolved, for cycle detection
+	count         int
+	aliased       int // how many of the counted values come from aliases
+	rules         dialect
+	limitReached  bool
+	document      *document
 }
 
-func (b *builder) build(from ast.Node, depth int) *Node {
+func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 	n := &Node{document: b.document}
 	if from == nil {
 		return n
 	}
-	place(n, from.GetToken())
+	setTokenPosition(n, from.GetToken())
 	b.count++
-	if len(b.open) > 0 {
+	if len(b.activeAliases) > 0 {
 		b.aliased++
 	}
 	if b.count > b.rules.maxValues || b.aliased > MaxValues || depth > MaxLevels {
@@ -209,8 +209,8 @@ func (b *builder) build(from ast.Node, depth int) *Node {
 		if b.aliased > MaxValues {
 			limit = MaxValues
 		}
-		if !b.full {
-			b.full = true
+		if !b.limitReached {
+			b.limitReached = true
 			b.problems.At(n, "more than %d values, or more than %d levels deep, once aliases are resolved", limit, MaxLevels)
 		}
 		return n
@@ -238,7 +238,7 @@ func (b *builder) build(from ast.Node, depth int) *Node {
 		return b.alias(n, from, depth)
 	case *ast.TagNode:
 		if !b.rules.kubectl {
-			b.problems.At(n, "the tag %s: tags are not part of the format; "+quoted, from.Start.Value)
+			b.problems.At(n, "the tag %s: tags are not part of the format; "+quoteConditionHint, from.Start.Value)
 		}
 		return b.build(from.Value, depth+1)
 	case *ast.NullNode:
@@ -256,31 +256,31 @@ func (b *builder) build(from ast.Node, depth int) *Node {
 	return n
 }
 
-func (b *builder) alias(n *Node, from *ast.AliasNode, depth int) *Node {
+func (b *treeBuilder) alias(n *Node, from *ast.AliasNode, depth int) *Node {
 	name := from.Value.GetToken().Value
 	target, ok := b.anchors[name]
 	if !ok {
 		b.problems.At(n, "there is no anchor &%s above this alias", name)
 		return n
 	}
-	for _, open := range b.open {
+	for _, open := range b.activeAliases {
 		if open == name {
 			b.problems.At(n, "the alias *%s contains itself", name)
 			return n
 		}
 	}
-	b.open = append(b.open, name)
+	b.activeAliases = append(b.activeAliases, name)
 	n = b.build(target, depth+1)
-	b.open = b.open[:len(b.open)-1]
+	b.activeAliases = b.activeAliases[:len(b.activeAliases)-1]
 	return n
 }
 
 // pairs adds the entries of a map to n. Entries that come from merge keys are added last, unless n has them already.
-func (b *builder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
+func (b *treeBuilder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
 	seen := map[string]bool{}
 	var merged []*Node
 	for _, entry := range entries {
-		if b.full {
+		if b.limitReached {
 			return
 		}
 		if b.rules.kubectl && entry.Key.IsMergeKey() {
@@ -298,7 +298,7 @@ func (b *builder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
 			continue
 		}
 		if seen[key.Text] {
-			b.problems.At(key, "the key %q appears twice", clip(key.Text))
+			b.problems.At(key, "the key %q appears twice", truncate(key.Text))
 			continue
 		}
 		seen[key.Text] = true
@@ -318,7 +318,7 @@ func (b *builder) pairs(n *Node, entries []*ast.MappingValueNode, depth int) {
 	}
 }
 
-func place(n *Node, t *token.Token) {
+func setTokenPosition(n *Node, t *token.Token) {
 	n.Line, n.Column = 1, 1
 	if t != nil && t.Position != nil {
 		n.Line, n.Column = t.Position.Line, t.Position.Column
@@ -328,7 +328,7 @@ func place(n *Node, t *token.Token) {
 // findExcessiveNesting detects nesting deep enough to make the recursive parser use excessive memory: flow-style
 // brackets, and chains such as "- - -" or "? ? ?" in block style. It also counts characters inside quoted text, which
 // is harmless given the generous limit.
-func tooDeep(text string) (line, column int, deep bool) {
+func findExcessiveNesting(text string) (line, column int, deep bool) {
 	depth := 0
 	for i, l := range strings.Split(text, "\n") {
 		marks := 0
@@ -351,7 +351,7 @@ func tooDeep(text string) (line, column int, deep bool) {
 	return 0, 0, false
 }
 
-func invalidAt(data []byte) (line, column int) {
+func invalidUTF8Position(data []byte) (line, column int) {
 	line, column = 1, 1
 	for len(data) > 0 {
 		r, size := utf8.DecodeRune(data)

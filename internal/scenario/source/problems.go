@@ -24,18 +24,18 @@ func (p Problem) String() string {
 
 // Problems collects all errors found in a file. As an error, it prints one problem per line, in file order.
 type Problems struct {
-	File    string
-	Wanted  string // describes the expected content, for the error about an empty file
-	list    []Problem
-	settled map[[2]int]bool // line and column positions at which follow-up errors are suppressed
+	File       string
+	Wanted     string // describes the expected content, for the error about an empty file
+	list       []Problem
+	suppressed map[[2]int]bool // line and column positions at which follow-up errors are suppressed
 }
 
 // SuppressFollowUps marks the end of decoding. Later problems at a position that already has one are dropped, because
 // they would concern a value that failed to decode.
-func (p *Problems) Settle() {
-	p.settled = map[[2]int]bool{}
+func (p *Problems) SuppressFollowUps() {
+	p.suppressed = map[[2]int]bool{}
 	for _, problem := range p.list {
-		p.settled[[2]int{problem.Line, problem.Column}] = problem.Line > 1 || problem.Column > 1
+		p.suppressed[[2]int{problem.Line, problem.Column}] = problem.Line > 1 || problem.Column > 1
 	}
 }
 
@@ -48,7 +48,7 @@ const maxKept = 1000
 
 // Add records a problem at the given line and column.
 func (p *Problems) Add(line, column int, format string, args ...any) {
-	if p.settled[[2]int{line, column}] || len(p.list) >= maxKept {
+	if p.suppressed[[2]int{line, column}] || len(p.list) >= maxKept {
 		return
 	}
 	message := format
@@ -64,28 +64,28 @@ func (p *Problems) At(n *Node, format string, args ...any) {
 		p.Add(1, 1, format, args...)
 		return
 	}
-	p.Add(n.Line, n.Column, "%s", n.tell(format, args))
+	p.Add(n.Line, n.Column, "%s", n.formatMessage(format, args))
 }
 
 // AtOffset records a problem at a byte offset within a scalar's text.
-func (p *Problems) Within(n *Node, offset int, format string, args ...any) {
+func (p *Problems) AtOffset(n *Node, offset int, format string, args ...any) {
 	if n == nil || len(p.list) >= maxKept {
 		p.Add(1, 1, format, args...)
 		return
 	}
-	line, column := n.Place(offset)
-	p.Add(line, column, "%s", n.tell(format, args))
+	line, column := n.Position(offset)
+	p.Add(line, column, "%s", n.formatMessage(format, args))
 }
 
 // formatMessage formats an error message about a node. It appends the value of each substituted parameter, unless the
 // message already quotes that value.
-func (n *Node) tell(format string, args []any) string {
+func (n *Node) formatMessage(format string, args []any) string {
 	message := format
 	if len(args) > 0 {
 		message = fmt.Sprintf(format, args...)
 	}
-	for _, e := range n.edits {
-		if value := quote(clip(e.value)); !strings.Contains(message, value) {
+	for _, e := range n.substitutions {
+		if value := quote(truncate(e.value)); !strings.Contains(message, value) {
 			message += fmt.Sprintf("; the parameter %s is %s", e.name, value)
 		}
 	}
@@ -184,7 +184,7 @@ func editDistance(a, b string, limit int) int {
 }
 
 // AddInFile records a problem in another file that this file refers to.
-func (p *Problems) In(file string, line, column int, message string) {
+func (p *Problems) AddInFile(file string, line, column int, message string) {
 	p.list = append(p.list, Problem{file, max(line, 1), max(column, 1), message})
 }
 
@@ -192,7 +192,7 @@ func (p *Problems) In(file string, line, column int, message string) {
 func (p *Problems) Merge(other *Problems) { p.list = append(p.list, other.list...) }
 
 // ErrForFile returns the problems in the named file as an error, or nil if it has none.
-func (p *Problems) Of(file string) error {
+func (p *Problems) ErrForFile(file string) error {
 	one := &Problems{File: file}
 	for _, problem := range p.list {
 		if problem.File == file {

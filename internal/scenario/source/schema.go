@@ -73,7 +73,7 @@ func structSchema(t reflect.Type) map[string]any {
 // not lead to a struct.
 func JSONKeys(t reflect.Type, path string) []string {
 	for _, name := range strings.FieldsFunc(path, func(r rune) bool { return r == '.' || r == '[' }) {
-		t = plainType(t)
+		t = elementType(t)
 		field, found := reflect.StructField{}, false
 		if t.Kind() == reflect.Struct && !strings.HasSuffix(name, "]") {
 			for _, f := range reflect.VisibleFields(t) {
@@ -88,7 +88,7 @@ func JSONKeys(t reflect.Type, path string) []string {
 		}
 	}
 	var keys []string
-	if t = plainType(t); t.Kind() == reflect.Struct {
+	if t = elementType(t); t.Kind() == reflect.Struct {
 		for _, f := range reflect.VisibleFields(t) {
 			if key := jsonKey(f); key != "" && key != "-" {
 				keys = append(keys, key)
@@ -104,7 +104,7 @@ func jsonKey(f reflect.StructField) string {
 }
 
 // elementType strips all pointer and slice layers from a type.
-func plainType(t reflect.Type) reflect.Type {
+func elementType(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}

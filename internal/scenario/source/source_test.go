@@ -12,21 +12,21 @@ func TestOffsetsOfScalarsAreFoundInTheFile(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("block: |\n  foo\n  bar ${x} baz\nquoted: 'some ${x} baz'\nplain: some  baz\nfolded: >\n  some\n  baz\n"), problems)
 	require.NoError(t, problems.Err())
-	root.Substitute(&Parameters{Value: func(string) (Value, bool) { return Value{Text: "a longer text"}, true }})
+	root.Substitute(&Parameters{Value: func(string) (ParamValue, bool) { return ParamValue{Text: "a longer text"}, true }})
 	for key, place := range map[string][2]int{ // any order: each test case is independent
 		"block": {3, 12}, "quoted": {4, 20}, "plain": {5, 14}, "folded": {7, 8},
 	} {
 		node := root.Get(key)
-		line, column := node.Place(strings.Index(node.Text, "baz"))
+		line, column := node.Position(strings.Index(node.Text, "baz"))
 		require.Equal(t, place, [2]int{line, column}, key)
 	}
 }
 
 // The user never typed "1m2 minutes", so the error must name the parameter that produced it.
-func TestAMessageNamesTheParametersInAText(t *testing.T) {
+func TestErrorsNameSubstitutedParameters(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("at: 1m${outage}\nafter: ${outage}\n"), problems)
-	root.Substitute(&Parameters{Value: func(string) (Value, bool) { return Value{Text: "2 minutes"}, true }})
+	root.Substitute(&Parameters{Value: func(string) (ParamValue, bool) { return ParamValue{Text: "2 minutes"}, true }})
 	d := NewDecoder(problems)
 	d.ReadDuration(root.Get("at"), "at")
 	d.ReadDuration(root.Get("after"), "after")
@@ -35,7 +35,7 @@ func TestAMessageNamesTheParametersInAText(t *testing.T) {
 			`f:2:8: after: "2 minutes", want a duration as 90s, 1m30s, 500ms`)
 }
 
-func TestAliasesAreResolvedAndCannotExplode(t *testing.T) {
+func TestAliasesAreResolvedAndBounded(t *testing.T) {
 	problems := &Problems{File: "f"}
 	root := Parse([]byte("a: &a [1, 2]\nb: *a\n"), problems)
 	require.NoError(t, problems.Err())
@@ -54,32 +54,32 @@ func TestAliasesAreResolvedAndCannotExplode(t *testing.T) {
 	require.ErrorContains(t, problems.Err(), "once aliases are resolved")
 }
 
-func TestSuggestionsAreNearTheWord(t *testing.T) {
+func TestSuggestOnlySimilarWords(t *testing.T) {
 	words := []string{"worker-1", "cp-1", "admin"}
 	require.Equal(t, ` (did you mean "worker-1"?)`, Suggest("wroker-1", words))
 	require.Empty(t, Suggest("database", words))
 }
 
 // The error for a mistyped field lists similar fields first and truncates a long list.
-func TestAllowedWordsBeginWithTheNearest(t *testing.T) {
+func TestNearestListsSimilarWordsFirst(t *testing.T) {
 	require.Equal(t, []string{"answer", "ask", "before"}, Nearest("answers", []string{"ask", "before", "answer"}))
 	require.Equal(t, []string{"timeLimit", "pass"}, Nearest("limit", []string{"pass", "timeLimit"}))
 	many := strings.Split("abcdefghijklmnopqrstuvwxyzABC", "")
 	require.Equal(t, append(many[:27:27], "and 2 more"), Nearest("something", many))
 }
 
-func TestPathsOfFieldErrorsLeadToNodes(t *testing.T) {
+func TestFindResolvesFieldPaths(t *testing.T) {
 	root := Parse([]byte("spec:\n  containers:\n  - name: a\n    image: b\n"), &Problems{})
 	require.Equal(t, 4, root.Find("spec.containers[0].image").Line)
 	require.Equal(t, 3, root.Find("spec.containers[0].ports[0]").Line)
 }
 
 // YAML treats "!" as the start of a tag, and the parser's error does not help a user who meant negation.
-func TestConditionsWithoutQuotesAreToldToHaveThem(t *testing.T) {
+func TestUnquotedNegationSuggestsQuotes(t *testing.T) {
 	for _, text := range [...]string{"{that: all(p, !has(p))}", "{that: !any(p, true)}", "that: !a && b", "that: !a"} {
 		problems := &Problems{File: "f"}
 		Parse([]byte(text+"\n"), problems)
-		require.ErrorContains(t, problems.Err(), quoted, text)
+		require.ErrorContains(t, problems.Err(), quoteConditionHint, text)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestLongDocumentsAreReadWithinLimits(t *testing.T) {
 }
 
 // Parsing the output of Write must give the original tree: strings stay strings, and numbers keep their digits.
-func TestWrittenFilesAreReadTheSame(t *testing.T) {
+func TestWriteRoundTrips(t *testing.T) {
 	text := "a: 1.30\non: k\nrun: l\nb: '1.30'\nc: {d: [true, 'true', 5], e: , i: [1m, a/b-c]}\nf: |\n  one\n\n    two\ng: \" x\\n y\\n\"\nh: '!a && b: \"c\" # d'\n"
 	root := Parse([]byte(text), &Problems{})
 	written, err := Write(root)
@@ -121,23 +121,23 @@ func TestWrittenFilesAreReadTheSame(t *testing.T) {
 	problems := &Problems{}
 	again := Parse(written, problems)
 	require.NoError(t, problems.Err(), string(written))
-	require.Equal(t, shape(root), shape(again), string(written))
+	require.Equal(t, withoutPositions(root), withoutPositions(again), string(written))
 	require.Contains(t, string(written), "\non: k\n")
 }
 
 // withoutPositions converts a node to a comparable value that omits file positions.
-func shape(n *Node) any {
+func withoutPositions(n *Node) any {
 	switch n.Kind {
 	case List:
 		var items []any
 		for _, item := range n.Items {
-			items = append(items, shape(item))
+			items = append(items, withoutPositions(item))
 		}
 		return items
 	case Map:
 		var pairs []any
 		for _, p := range n.Pairs {
-			pairs = append(pairs, p.Key.Text, shape(p.Value))
+			pairs = append(pairs, p.Key.Text, withoutPositions(p.Value))
 		}
 		return pairs
 	}

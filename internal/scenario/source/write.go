@@ -30,24 +30,24 @@ func Write(value any) ([]byte, error) {
 }
 
 // Resolved returns the list or map that n stands for if n is such a parameter reference, and otherwise n itself.
-func (n *Node) Meant() *Node {
-	if n != nil && n.form != nil {
-		return n.form
+func (n *Node) Resolved() *Node {
+	if n != nil && n.structured != nil {
+		return n.structured
 	}
 	return n
 }
 
 // ResolveAll replaces every list or map parameter reference at or below n with its value, and returns the resulting
 // root.
-func (n *Node) Formed() *Node {
-	if n.form != nil {
-		return n.form
+func (n *Node) ResolveAll() *Node {
+	if n.structured != nil {
+		return n.structured
 	}
 	for i := range n.Items {
-		n.Items[i] = n.Items[i].Formed()
+		n.Items[i] = n.Items[i].ResolveAll()
 	}
 	for i := range n.Pairs {
-		n.Pairs[i].Value = n.Pairs[i].Value.Formed()
+		n.Pairs[i].Value = n.Pairs[i].Value.ResolveAll()
 	}
 	return n
 }
@@ -55,14 +55,14 @@ func (n *Node) Formed() *Node {
 var simpleWord = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 
 // rawYAML is text that is already valid YAML and is written verbatim, so that 1.30 does not become 1.3.
-type asWritten string
+type rawYAML string
 
 // MarshalYAML implements yaml.BytesMarshaler.
-func (s asWritten) MarshalYAML() ([]byte, error) { return []byte(s), nil }
+func (s rawYAML) MarshalYAML() ([]byte, error) { return []byte(s), nil }
 
 // isNumberOrBool reports whether the scalar is a number or a boolean. A quoted scalar qualifies if its value came from
 // a parameter.
-func (n *Node) meansNumber() bool {
+func (n *Node) isNumberOrBool() bool {
 	return (n.Style == Plain || n.Substituted()) && (IsNumber(n.Text) || n.Text == "true" || n.Text == "false")
 }
 
@@ -83,15 +83,15 @@ func (n *Node) MarshalYAML() (any, error) {
 			}
 		}
 		if len(words) == len(n.Items) && len(words) < 10 {
-			return asWritten("[" + strings.Join(words, ", ") + "]"), nil
+			return rawYAML("[" + strings.Join(words, ", ") + "]"), nil
 		}
 		return n.Items, nil
 	case Scalar:
 		switch {
-		case n.meansNumber():
-			return asWritten(n.Text), nil
+		case n.isNumberOrBool():
+			return rawYAML(n.Text), nil
 		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text: // a block scalar cannot start with whitespace
-			return asWritten(strconv.Quote(n.Text)), nil
+			return rawYAML(strconv.Quote(n.Text)), nil
 		}
 		return n.Text, nil
 	}

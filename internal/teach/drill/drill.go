@@ -19,7 +19,7 @@ import (
 )
 
 // defaultPassThreshold is the fraction of points needed to pass, in millionths, unless the scenario sets one.
-const defaultPass = 600_000
+const defaultPassThreshold = 600_000
 
 // Errors for requests that do not match the scenario.
 var (
@@ -33,7 +33,7 @@ type Options struct {
 	Seed    *uint64
 	Student string
 	// ExaminationSeed reseeds the simulation after "done"; nil keeps the same seed. It has no effect before "done".
-	Chance *uint64
+	ExaminationSeed *uint64
 	// Idle is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
 	Idle time.Duration
 	// Progress is called periodically with the virtual time of the current phase. Returning false aborts the drill with
@@ -43,50 +43,50 @@ type Options struct {
 
 // SeedOf returns a student's seed for a drill.
 func SeedOf(student, drill string) uint64 {
-	return xxhash.Sum64String(drill+"\n"+known(student))&0xffffffff + 1 // short enough to type, and never 0
+	return xxhash.Sum64String(drill+"\n"+normalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
 }
 
 // SameStudent reports whether two IDs refer to the same student. It ignores case and Unicode normalization, which file
 // systems and platforms may change.
-func SameStudent(a, b string) bool { return known(a) == known(b) }
+func SameStudent(a, b string) bool { return normalizeStudentID(a) == normalizeStudentID(b) }
 
-func known(student string) string { return strings.ToLower(norm.NFC.String(student)) }
+func normalizeStudentID(student string) string { return strings.ToLower(norm.NFC.String(student)) }
 
 // IsDrill reports whether a scenario has a drill.
-func Is(s *scenario.Scenario) bool { return len(s.Grade) > 0 }
+func IsDrill(s *scenario.Scenario) bool { return len(s.Grade) > 0 }
 
 // Drill is a drill in progress. After Open, the learner types commands; Close and Finish then determine the grade.
 type Drill struct {
-	*runner.Run
+	*runner.ScenarioRun
 	// Task is the task description shown to the learner.
 	Task string
 	// SetupFailures lists the setup steps that did not end as the scenario specifies.
-	Staged []runner.ExpectationResult
+	SetupFailures []runner.ExpectationResult
 
-	scenario *scenario.Scenario // the scenario, with variants resolved for the seed
-	options  Options
-	prompt   *prompt
-	lines    []entry
-	hinted   []bool // whether each hint has been given
-	done     bool
-	harm     *runner.Result
+	scenario    *scenario.Scenario // the scenario, with variants resolved for the seed
+	options     Options
+	learnerView *learnerCluster
+	lines       []inputLine
+	hintGiven   []bool // whether each hint has been given
+	done        bool
+	harmResult  *runner.Result
 }
 
 // inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
-type entry struct {
-	typed *runner.Typed
-	word  runner.Line
+type inputLine struct {
+	command *runner.TypedCommand
+	builtin runner.RecordedCommand
 }
 
 // learnerCluster is the cluster as seen from the learner's shells. The only faults that it allows are power operations.
-type prompt struct {
+type learnerCluster struct {
 	shell.Cluster
 	admin.Awaiter
 	jobs []*hardware.Process
 }
 
 // Allows implements admin.Supervisor.
-func (p *prompt) Allows(fault string) bool { return Allows(fault) }
+func (p *learnerCluster) Allows(fault string) bool { return Allows(fault) }
 
 // Allows reports whether a learner may use a fault. Only crash, start and reboot are allowed.
 func Allows(fault string) bool {
@@ -94,26 +94,26 @@ func Allows(fault string) bool {
 }
 
 // Started implements admin.Supervisor.
-func (p *prompt) Started(job *hardware.Process) { p.jobs = append(p.jobs, job) }
+func (p *learnerCluster) Started(job *hardware.Process) { p.jobs = append(p.jobs, job) }
 
 // Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrOtherDrill), if
 // the cluster cannot be prepared, or on an internal error.
-func Replay(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
+func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, error) {
 	d, err := session.Open(s, o)
 	if err != nil {
 		return nil, err
 	}
 	defer d.Kernel.Close()
 	for _, line := range session.Lines() {
-		if err := d.Play(line); err != nil {
+		if err := d.RunLine(line); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.Reach(runner.Line{}); err != nil {
+	if err := d.Reach(runner.RecordedCommand{}); err != nil {
 		return nil, err
 	}
-	open := !d.done && !d.Session().Closed()
-	if d.Over() {
+	open := !d.done && !d.Shell().Closed()
+	if d.IsOver() {
 		o.Idle = 0
 	}
 	if err := d.Close(o.Idle); err != nil {
@@ -121,13 +121,13 @@ func Replay(s *scenario.Scenario, session *Session, o Options) (*Result, error) 
 	}
 	result, err := d.Finish()
 	if err == nil {
-		result.Open = open
+		result.Unfinished = open
 	}
 	return result, err
 }
 
 // CheckDrill returns ErrOtherDrill if the session was recorded in a different drill. A plain script matches any drill.
-func (s *Session) For(in *scenario.Scenario) error {
+func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
 	if s.Drill != "" && s.Drill != in.Name {
 		return fmt.Errorf("%w: it was typed in %s, not in %s", ErrOtherDrill, s.Drill, in.Name)
 	}
@@ -135,8 +135,8 @@ func (s *Session) For(in *scenario.Scenario) error {
 }
 
 // Open opens the session's drill, using the session's seed unless the options specify a seed or a student.
-func (s *Session) Open(in *scenario.Scenario, o Options) (*Drill, error) {
-	if err := s.For(in); err != nil {
+func (s *SavedSession) Open(in *scenario.Scenario, o Options) (*Drill, error) {
+	if err := s.CheckDrill(in); err != nil {
 		return nil, err
 	}
 	if o.Student == "" && o.Seed == nil {
@@ -147,7 +147,7 @@ func (s *Session) Open(in *scenario.Scenario, o Options) (*Drill, error) {
 
 // Open builds the cluster, runs the scenario's setup steps, and opens the prompt.
 func Open(s *scenario.Scenario, o Options) (*Drill, error) {
-	if !Is(s) {
+	if !IsDrill(s) {
 		return nil, ErrNoDrill
 	}
 	seed := uint64(1)
@@ -163,13 +163,13 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := runner.NewRun(s.Sandbox(scenario.MaxLength), runner.Options{Seed: &seed, Quiet: true,
-		Examined: true, Progress: o.Progress})
+	r, err := runner.NewRun(s.Sandbox(scenario.MaxDuration), runner.Options{Seed: &seed, OmitEvents: true,
+		WithExaminer: true, Progress: o.Progress})
 	if err != nil {
 		return nil, err
 	}
-	d := &Drill{Run: r, Task: strings.TrimSpace(s.Task), scenario: s, options: o, hinted: make([]bool, len(s.Hints))}
-	if err := d.stage(); err != nil {
+	d := &Drill{ScenarioRun: r, Task: strings.TrimSpace(s.Task), scenario: s, options: o, hintGiven: make([]bool, len(s.Hints))}
+	if err := d.setUp(); err != nil {
 		r.Kernel.Close()
 		return nil, err
 	}
@@ -177,82 +177,82 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 }
 
 // setUp runs the scenario's steps and opens the prompt.
-func (d *Drill) stage() error {
+func (d *Drill) setUp() error {
 	if err := d.Prepare(); err != nil {
 		return err
 	}
-	if err := d.PlaySteps(); err != nil {
+	if err := d.RunSteps(); err != nil {
 		return err
 	}
-	d.Staged = d.Run.Finish().Expectations
-	d.prompt = &prompt{Cluster: d.Cluster, Awaiter: d.Cluster.(admin.Awaiter)}
-	err := d.Next(runner.Part{Expect: expectations(d.scenario.Harm), Length: d.Limit(), Cluster: d.prompt})
-	d.Session().Prompt = true
+	d.SetupFailures = d.ScenarioRun.Finish().Expectations
+	d.learnerView = &learnerCluster{Cluster: d.Cluster, Awaiter: d.Cluster.(admin.Awaiter)}
+	err := d.StartPhase(runner.Phase{Expect: expectations(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerView})
+	d.Shell().Interactive = true
 	d.Cluster.Registry().Freeze()
 	return err
 }
 
 // Shell returns the shell session that the learner types into.
-func (d *Drill) Session() *shell.Session { return d.Run.Session(spec.Admin) }
+func (d *Drill) Shell() *shell.Session { return d.ScenarioRun.Session(spec.Admin) }
 
 // TimeLimit returns how long the prompt stays open at most.
-func (d *Drill) Limit() time.Duration {
+func (d *Drill) TimeLimit() time.Duration {
 	if d.scenario.TimeLimit != nil {
 		return *d.scenario.TimeLimit
 	}
-	return scenario.DrillLimit
+	return scenario.DefaultDrillTimeLimit
 }
 
 // IsOver reports whether the learner typed "done", ran out of time, or exited the shell.
-func (d *Drill) Over() bool { return d.done || d.Ended() || d.Session().Closed() }
+func (d *Drill) IsOver() bool { return d.done || d.Ended() || d.Shell().Closed() }
 
 // Type starts a command at the current time. The caller must run the simulation until the command ends.
-func (d *Drill) Type(command string) *runner.Typed {
-	t := d.Run.Type(command)
-	d.lines = append(d.lines, entry{typed: t})
+func (d *Drill) Type(command string) *runner.TypedCommand {
+	t := d.ScenarioRun.TypeCommand(command)
+	d.lines = append(d.lines, inputLine{command: t})
 	return t
 }
 
 // Reach advances the simulation to when a line is due: its own time or, if it has none, the end of the previous
 // command.
-func (d *Drill) Reach(line runner.Line) error {
+func (d *Drill) Reach(line runner.RecordedCommand) error {
 	switch n := len(d.lines); {
-	case d.Over():
+	case d.IsOver():
 		return nil
 	case line.At != nil:
-		return d.Run.Reach(*line.At)
-	case n > 0 && d.lines[n-1].typed != nil:
-		return d.lines[n-1].typed.Play(nil)
+		return d.ScenarioRun.RunUntil(*line.At)
+	case n > 0 && d.lines[n-1].command != nil:
+		return d.lines[n-1].command.Wait(nil)
 	}
 	return nil
 }
 
 // RunLine enters a line at its recorded time. A line without a time is run to completion. Lines are ignored once the
 // drill is over.
-func (d *Drill) Play(line runner.Line) error {
-	if err := d.Reach(line); err != nil || d.Over() {
+func (d *Drill) RunLine(line runner.RecordedCommand) error {
+	if err := d.Reach(line); err != nil || d.IsOver() {
 		return err
 	}
-	if _, answered := d.Answer(line.Run); answered {
+	if _, answered := d.RunBuiltin(line.Run); answered {
 		return nil
 	}
 	t := d.Type(line.Run)
-	t.Again(line)
+	t.ReplayInput(line)
 	if line.At != nil {
 		return nil
 	}
-	return t.Play(nil)
+	return t.Wait(nil)
 }
 
 // Transcript returns the session recorded so far.
-func (d *Drill) Typed() *Session {
-	s := &Session{Drill: d.scenario.Name, Seed: &d.Seed, Student: d.options.Student,
+func (d *Drill) Transcript() *SavedSession {
+	s := &SavedSession{Drill: d.scenario.Name, Seed: &d.Seed, Student: d.options.Student,
 		Kubernetes: d.scenario.Release()}
 	for _, e := range d.lines {
-		if e.typed != nil {
-			s.Typed = append(s.Typed, typed(e.typed.Line()))
+		if e.command != nil {
+			s.Typed = append(s.Typed, savedLine(e.command.Recorded()))
 		} else {
-			s.Typed = append(s.Typed, typed(e.word))
+			s.Typed = append(s.Typed, savedLine(e.builtin))
 		}
 	}
 	return s
@@ -262,59 +262,59 @@ func (d *Drill) Typed() *Session {
 // starts the examination phase.
 func (d *Drill) Close(after time.Duration) error {
 	d.done = true
-	d.Leave(min(after, d.Limit()-d.Now()))
-	if err := d.play(); err != nil {
+	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
+	if err := d.runToEnd(); err != nil {
 		return err
 	}
-	d.harm = d.Run.Finish()
-	d.Kernel.Outside(func() {
-		d.Session().Interrupt()
+	d.harmResult = d.ScenarioRun.Finish()
+	d.Kernel.RunExternal(func() {
+		d.Shell().Interrupt()
 		for _, line := range d.lines {
-			if line.typed != nil { // the command may still be running in another terminal
-				line.typed.End()
+			if line.command != nil { // the command may still be running in another terminal
+				line.command.CloseTerminal()
 			}
 		}
-		for _, job := range d.prompt.jobs {
+		for _, job := range d.learnerView.jobs {
 			job.Signal(hardware.SIGKILL)
 		}
-		d.Cluster.Faults().Return() // Finish pending reboots now, so that no machine returns during the examination.
+		d.Cluster.Faults().FinishReboots() // Finish pending reboots now, so that no machine returns during the examination.
 	})
-	if d.options.Chance != nil {
-		d.Kernel.Reseed(*d.options.Chance)
+	if d.options.ExaminationSeed != nil {
+		d.Kernel.Reseed(*d.options.ExaminationSeed)
 	}
-	return d.Next(runner.Part{Steps: slices.Clone(d.scenario.Then), Expect: expectations(d.scenario.Grade),
-		Cluster: d.prompt.Cluster, Examines: true})
+	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.Then), Expect: expectations(d.scenario.Grade),
+		Cluster: d.learnerView.Cluster, OnExaminer: true})
 }
 
 // Finish runs the examination that follows "done" and grades the drill. The score is 0 if the examination itself fails.
 func (d *Drill) Finish() (*Result, error) {
-	if err := d.play(); err != nil {
+	if err := d.runToEnd(); err != nil {
 		return nil, err
 	}
-	after := d.Run.Finish()
-	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harm.Duration,
+	after := d.ScenarioRun.Finish()
+	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harmResult.Duration,
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after,
-		Grade: entries(d.scenario.Grade, after, false),
-		Harm:  entries(d.scenario.Harm, d.harm, true)}
-	for _, given := range d.hinted {
+		Grade: entryVerdicts(d.scenario.Grade, after, false),
+		Harm:  entryVerdicts(d.scenario.Harm, d.harmResult, true)}
+	for _, given := range d.hintGiven {
 		if given {
 			result.Hints++
 		}
 	}
-	result.examine(d.scenario.Then, after.Expectations[len(d.scenario.Grade):])
-	result.add(d.pass())
+	result.checkExamination(d.scenario.Then, after.Expectations[len(d.scenario.Grade):])
+	result.computeScore(d.passThreshold())
 	return result, nil
 }
 
 // passThreshold returns the fraction of points needed to pass, in millionths.
-func (d *Drill) pass() int64 {
+func (d *Drill) passThreshold() int64 {
 	if d.scenario.Pass != nil {
 		return int64(*d.scenario.Pass)
 	}
-	return defaultPass
+	return defaultPassThreshold
 }
 
-func (d *Drill) play() error {
+func (d *Drill) runToEnd() error {
 	for !d.Ended() {
 		if err := d.Step(); err != nil {
 			return err

@@ -17,21 +17,21 @@ import (
 func init() { debug.SetGCPercent(400) }
 
 // smallScenario is the header of a scenario with two machines. Each test appends its own drill.
-const small = `ksim: 1
+const smallScenario = `ksim: 1
 name: small
 cluster: {topology: single, workers: 1}
 `
 
 func parse(t *testing.T, text string) *scenario.Scenario {
 	t.Helper()
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(small + text)})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallScenario + text)})
 	require.NoError(t, err)
 	return s
 }
 
 func replay(t *testing.T, s *scenario.Scenario, script string, o Options) *Result {
 	t.Helper()
-	result, err := Replay(s, Script(script), o)
+	result, err := Replay(s, FromScript(script), o)
 	require.NoError(t, err)
 	return result
 }
@@ -44,7 +44,7 @@ func must(r *Result, err error) *Result {
 }
 
 // heldByName maps the name of each grade and harm entry to whether it held.
-func held(r *Result) map[string]bool {
+func heldByName(r *Result) map[string]bool {
 	all := map[string]bool{}
 	for _, e := range append(r.Grade, r.Harm...) {
 		all[e.Name] = e.Held
@@ -53,7 +53,7 @@ func held(r *Result) map[string]bool {
 }
 
 // A machine rebooted after "done" is graded two minutes after it is powered on again, not while it is still booting.
-func TestARebootAfterDoneGetsItsTime(t *testing.T) {
+func TestGradingWaitsForRebootAfterDone(t *testing.T) {
 	s := parse(t, `
 grade:
   - {name: two minutes after it is on, points: 1, finally: 't == duration("3m30s") && machines["worker-1"].up'}
@@ -65,7 +65,7 @@ then: [{run: fault reboot worker-1 --for 90s}]
 
 // Each phase of a drill has its own clock, time windows and counters. Downtime during setup does not count as harm, and
 // grade entries do not see what happened before "done".
-func TestEachPartOfADrillCountsFromZero(t *testing.T) {
+func TestEachDrillPhaseHasItsOwnClock(t *testing.T) {
 	s := parse(t, `
 traffic: [{name: reads, api: read, every: 1s}]
 steps:
@@ -87,7 +87,7 @@ then: [{after: 1m, run: fault crash worker-1}]
 	r := replay(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
 	require.Equal(t, map[string]bool{"clock begins at 0": true, "on": false, "on in its first minute": true,
 		"few reads": true, "clock begins at 0 again": true, "crashed a minute after done": true, "up to the crash": true,
-		"reads of three minutes": true, "the end comes two minutes after the last step": true}, held(r), "%+v", r)
+		"reads of three minutes": true, "the end comes two minutes after the last step": true}, heldByName(r), "%+v", r)
 	require.Equal(t, 4, r.Score, "a point is lost")
 	require.Equal(t, 5, r.Max)
 	require.True(t, r.Passed)
@@ -95,17 +95,17 @@ then: [{after: 1m, run: fault crash worker-1}]
 }
 
 // A fault typed as the first command takes effect at 0:00 and takes no time, but still counts as harm.
-func TestTheFirstCommandIsJudgedToo(t *testing.T) {
+func TestFirstCommandCountsAsHarm(t *testing.T) {
 	s := parse(t, `
 harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	require.True(t, held(replay(t, s, "", Options{}))["always on"])
-	require.False(t, held(replay(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
+	require.True(t, heldByName(replay(t, s, "", Options{}))["always on"])
+	require.False(t, heldByName(replay(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
 }
 
 // The pass field sets the required share of points. With 0%, only a fatal entry can fail a drill.
-func TestWhatIsEnough(t *testing.T) {
+func TestPassThresholdIsConfigurable(t *testing.T) {
 	const grade = `
 grade:
   - {name: on, points: 1, finally: 'machines["worker-1"].up'}
@@ -119,7 +119,7 @@ grade:
 }
 
 // A failed fatal entry fails the drill regardless of the other entries.
-func TestFatalEntriesDecide(t *testing.T) {
+func TestFatalEntryFailsDrill(t *testing.T) {
 	s := parse(t, `
 grade: [{name: points, points: 5, finally: nodes.size() > 0}]
 harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.metadata.name == "kubeadm-config")'}]
@@ -132,7 +132,7 @@ harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.meta
 }
 
 // Learners may use only power faults, and nothing started from the prompt keeps running after "done".
-func TestWhatThePromptOfADrillAllows(t *testing.T) {
+func TestPromptRestrictsFaultsAndBackgroundJobs(t *testing.T) {
 	s := parse(t, `
 grade:
   - {name: nobody writes, points: 1, never: 'configmaps.exists(c, c.metadata.name == "late")'}
@@ -147,19 +147,19 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
 `, Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
 	r = replay(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
-	require.False(t, held(r)["nobody writes"], "before done it goes on")
+	require.False(t, heldByName(r)["nobody writes"], "before done it goes on")
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	for command, status := range map[string]int{"fault heal": 2, "fault crash worker-1": 0, "fault start worker-1": 0} {
 		typed := d.Type(command)
-		require.NoError(t, typed.Play(nil))
+		require.NoError(t, typed.Wait(nil))
 		require.Equal(t, status, typed.Exit(), command)
 	}
 }
 
 // A drill ends at its time limit even if a command is running, and at "done" even if more commands follow.
-func TestDoneComesByItselfAtTheTimeLimit(t *testing.T) {
+func TestDrillEndsAtTimeLimit(t *testing.T) {
 	s := parse(t, `
 timeLimit: 5m
 grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
@@ -175,7 +175,7 @@ grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
 
 // The seed selects the variant in the task, the hints and the grade entries. Each student has a different seed in each
 // drill.
-func TestTheSeedPicksWhatVaries(t *testing.T) {
+func TestSeedSelectsVariant(t *testing.T) {
 	s := parse(t, `
 vary: {name: [first, second]}
 task: Create ${name}.
@@ -187,7 +187,7 @@ grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.m
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	require.Equal(t, "Create second.", d.Task)
-	hint, _ := d.Answer("hint")
+	hint, _ := d.RunBuiltin("hint")
 	require.Equal(t, "It is called second.\n", hint)
 	r := replay(t, s, "kubectl create configmap second", Options{Seed: &seed})
 	require.Equal(t, "second is there", r.Grade[0].Name)
@@ -197,7 +197,7 @@ grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.m
 }
 
 // Hints are given in order, and a conditional hint is skipped until its condition holds.
-func TestHintsFitWhatIsThere(t *testing.T) {
+func TestHintsDependOnClusterState(t *testing.T) {
 	s := parse(t, `
 hints: [{when: '!machines["worker-1"].up', say: It is off.}, first, second]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
@@ -206,11 +206,11 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	ask := func() string {
-		text, _ := d.Answer("hint")
+		text, _ := d.RunBuiltin("hint")
 		return text
 	}
 	require.Equal(t, "first\n", ask())
-	require.NoError(t, d.Type("fault crash worker-1").Play(nil))
+	require.NoError(t, d.Type("fault crash worker-1").Wait(nil))
 	require.Equal(t, "It is off.\n", ask())
 	require.Equal(t, "second\n", ask())
 	require.Contains(t, ask(), "no more hints")
@@ -229,23 +229,23 @@ harm: [{name: API, points: 1, always: 'api.ready["cp-1"]'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 then: [{after: 30s, run: kubectl get nodes}]
 `)
-	live := func(lines ...runner.Line) (*Result, *Session) {
+	live := func(lines ...runner.RecordedCommand) (*Result, *SavedSession) {
 		d, err := Open(s, Options{Student: "ann"})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		for _, line := range lines {
 			require.NoError(t, d.Reach(line))
-			if _, answered := d.Answer(line.Run); answered {
+			if _, answered := d.RunBuiltin(line.Run); answered {
 				continue
 			}
 			typed := d.Type(line.Run)
-			typed.Again(runner.Line{Input: line.Input}) // supply keyboard input as a user would
+			typed.ReplayInput(runner.RecordedCommand{Input: line.Input}) // supply keyboard input as a user would
 			if line.At != nil {
 				continue
 			}
-			require.NoError(t, typed.Play(func() bool { return line.Interrupt != nil && d.Now() > *line.Interrupt }))
+			require.NoError(t, typed.Wait(func() bool { return line.Interrupt != nil && d.Now() > *line.Interrupt }))
 		}
-		session := d.Typed()
+		session := d.Transcript()
 		require.NoError(t, d.Close(0))
 		result, err := d.Finish()
 		require.NoError(t, err)
@@ -253,7 +253,7 @@ then: [{after: 30s, run: kubectl get nodes}]
 	}
 	late := time.Minute
 	after := func(d time.Duration) *time.Duration { d += time.Microsecond; return &d }
-	type line = runner.Line
+	type line = runner.RecordedCommand
 	want, session := live(line{Run: "kubctl get 'nodes'; true"}, line{Run: "hint"},
 		line{Run: "cat > note", Input: "a\n\n b: #\n"}, line{Run: "kubectl get nodes -w", Interrupt: &late},
 		line{Run: "for m in worker-1; do\n  fault start $m\ndone"}, line{Run: "if"}, line{Run: "ssh cp-1"},
@@ -287,16 +287,16 @@ then: [{after: 30s, run: kubectl get nodes}]
 }
 
 // A different examination seed changes nothing before "done", but does change the run after it.
-func TestAnotherChanceBeginsAtDone(t *testing.T) {
+func TestExaminationSeedAppliesOnlyAfterDone(t *testing.T) {
 	s := parse(t, `
 traffic: [{name: reads, api: read, every: 100ms}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
 	play := func(chance uint64) (before, after string) {
-		d, err := Open(s, Options{Chance: &chance})
+		d, err := Open(s, Options{ExaminationSeed: &chance})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
-		require.NoError(t, d.Play(runner.Line{Run: "sleep 60"}))
+		require.NoError(t, d.RunLine(runner.RecordedCommand{Run: "sleep 60"}))
 		require.NoError(t, d.Close(0))
 		before = d.Kernel.Trace().Digest()
 		result, err := d.Finish()
@@ -312,7 +312,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 }
 
 // Annotations set at the prompt cannot change which images the registry lacks or how long programs take to start.
-func TestAnnotationsTypedAtThePromptDescribeNoPrograms(t *testing.T) {
+func TestLearnerAnnotationsCannotChangeImageBehavior(t *testing.T) {
 	s := parse(t, `
 manifests:
   - |
@@ -339,14 +339,14 @@ grade:
 }
 
 // TestSavedSessionRoundTrips covers strings that YAML would otherwise parse as numbers, dates or null.
-func TestASavedSessionReadsAsItWasTyped(t *testing.T) {
+func TestSavedSessionRoundTrips(t *testing.T) {
 	words := strings.Fields("ann 123e45 0x1F 1_000 0o17 007 .5 1e3 true No null ~ NaN .inf 2026-01-01 1:30 - ? | > << " +
 		"@x %x &a *a !t 'a \"a #a a# [a] {a} a: :a a,b =1+1 \u00e9")
 	words = append(words, " a", "a ", "a: b", "a #b", "- a", "it's", "a\\n", "a\tb", "a\n  b\n\nc", "\u0085a", "\u2028")
 	for _, word := range words {
 		seed := uint64(7)
-		s := &Session{Format: 1, Drill: word, Seed: &seed, Student: word,
-			Typed: []typed{{Run: word}, {Run: word, Input: word + "\n"}}}
+		s := &SavedSession{Format: 1, Drill: word, Seed: &seed, Student: word,
+			Typed: []savedLine{{Run: word}, {Run: word, Input: word + "\n"}}}
 		text, err := s.Save()
 		require.NoError(t, err)
 		read, err := Read("a.yaml", text)

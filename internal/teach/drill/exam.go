@@ -15,14 +15,14 @@ import (
 
 // Exam is a set of drills that are submitted as one file.
 type Exam struct {
-	Format  int    `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
-	Name    string `yaml:"exam" must:"be there" doc:"the exam's name: letters, digits, dashes"`
-	Minutes int    `yaml:"minutes" doc:"how long students have, in real time; the teacher is told who took longer"`
-	Drills  []Part `yaml:"drills" must:"be there" doc:"the drills, in their order"`
+	Format  int         `yaml:"ksim" must:"be there" doc:"version of the format: 1"`
+	Name    string      `yaml:"exam" must:"be there" doc:"the exam's name: letters, digits, dashes"`
+	Minutes int         `yaml:"minutes" doc:"how long students have, in real time; the teacher is told who took longer"`
+	Drills  []ExamDrill `yaml:"drills" must:"be there" doc:"the drills, in their order"`
 }
 
 // ExamDrill is one drill of an exam.
-type Part struct {
+type ExamDrill struct {
 	Drill  string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
 	Points int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
 	Sealed string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
@@ -49,7 +49,7 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 	}
 	check := func(holds bool, place any, format string, args ...any) {
 		if !holds {
-			problems.At(d.Place(place), format, args...)
+			problems.At(d.NodeOf(place), format, args...)
 		}
 	}
 	check(e.Format == 1, &e.Format, "ksim: %d, want 1, the version of the format", e.Format)
@@ -62,7 +62,7 @@ func ReadExam(file string, data []byte) (*Exam, error) {
 		check(filepath.IsLocal(p.Drill), &p.Drill,
 			"drill: %q, want a built-in drill, or a relative path that stays inside the exam's folder", p.Drill)
 		check(!strings.Contains(p.Drill, "?"), &p.Drill, "drill: %q, want a name or a file without parameters", p.Drill)
-		twice := slices.ContainsFunc(e.Drills[:i], func(other Part) bool { return other.Drill == p.Drill })
+		twice := slices.ContainsFunc(e.Drills[:i], func(other ExamDrill) bool { return other.Drill == p.Drill })
 		check(!twice, &p.Drill, "drill: %s is in this exam twice", p.Drill)
 	}
 	return e, problems.Err()
@@ -73,20 +73,20 @@ func (e *Exam) Sealed() bool { return e.Drills[0].Sealed != "" }
 
 // Seal returns the learners' copy of the exam. copies holds the sealed copy of each drill, in the order of Drills.
 func (e *Exam) Seal(copies [][]byte) ([]byte, error) {
-	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: text(e.Name)}}
+	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: yamlString(e.Name)}}
 	if e.Minutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: e.Minutes})
 	}
 	var drills []yaml.MapSlice
 	for i, p := range e.Drills {
-		drills = append(drills, yaml.MapSlice{{Key: "drill", Value: text(p.Scenario.Name)}, {Key: "points", Value: p.Points},
+		drills = append(drills, yaml.MapSlice{{Key: "drill", Value: yamlString(p.Scenario.Name)}, {Key: "points", Value: p.Points},
 			{Key: "sealed", Value: string(copies[i])}})
 	}
 	return marshal(append(file, yaml.MapItem{Key: "drills", Value: drills}))
 }
 
 // AsScenario returns the exam as a scenario with one grade entry per drill. The scenario cannot be run.
-func (e *Exam) Whole() *scenario.Scenario {
+func (e *Exam) AsScenario() *scenario.Scenario {
 	whole := &scenario.Scenario{Name: e.Name, Title: fmt.Sprintf("An exam of %d drills", len(e.Drills))}
 	for i := range e.Drills {
 		p := &e.Drills[i]
@@ -98,10 +98,10 @@ func (e *Exam) Whole() *scenario.Scenario {
 
 // SessionFor returns the part of session that belongs to the drill with the given index, or nil if that drill was not
 // started. In a script, each "done" ends a drill.
-func (e *Exam) Typed(session *Session, drill int) *Session {
+func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 	name := e.Drills[drill].Scenario.Name
 	if len(session.Drills) > 0 {
-		i := slices.IndexFunc(session.Drills, func(s Session) bool { return s.Drill == name })
+		i := slices.IndexFunc(session.Drills, func(s SavedSession) bool { return s.Drill == name })
 		if i < 0 {
 			return nil
 		}
@@ -109,12 +109,12 @@ func (e *Exam) Typed(session *Session, drill int) *Session {
 	}
 	lines := session.Typed
 	for ; ; drill-- {
-		end := 1 + slices.IndexFunc(lines, func(t typed) bool { return strings.TrimSpace(t.Run) == "done" })
+		end := 1 + slices.IndexFunc(lines, func(t savedLine) bool { return strings.TrimSpace(t.Run) == "done" })
 		if end == 0 {
 			end = len(lines)
 		}
 		if drill == 0 && end > 0 {
-			return &Session{Kubernetes: session.Kubernetes, Typed: lines[:end]}
+			return &SavedSession{Kubernetes: session.Kubernetes, Typed: lines[:end]}
 		} else if end == 0 {
 			return nil
 		}
@@ -123,7 +123,7 @@ func (e *Exam) Typed(session *Session, drill int) *Session {
 }
 
 // Seed returns the seed for all drills. It comes from the options, the student or the session, in that order.
-func (e *Exam) Seed(session *Session, o Options) uint64 {
+func (e *Exam) Seed(session *SavedSession, o Options) uint64 {
 	switch {
 	case o.Seed != nil:
 		return *o.Seed
@@ -136,12 +136,12 @@ func (e *Exam) Seed(session *Session, o Options) uint64 {
 }
 
 // Grade replays a student's session for every drill of the exam, and grades each like the package-level Grade.
-func (e *Exam) Grade(session *Session, o Options) (*Result, error) {
+func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
 	seed := e.Seed(session, o)
 	o.Seed = &seed
 	results := make([]*Result, len(e.Drills))
 	for i := range e.Drills {
-		typed := e.Typed(session, i)
+		typed := e.SessionFor(session, i)
 		if typed == nil {
 			continue
 		}
@@ -156,27 +156,27 @@ func (e *Exam) Grade(session *Session, o Options) (*Result, error) {
 // Result combines the results of the exam's drills, given in order with nil for a drill that was not started. Each
 // drill's score is scaled to the points that the exam assigns to it.
 func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
-	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, Unexamined: -1, Harm: []Entry{}}
+	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, FailedStep: -1, Harm: []Entry{}}
 	for i, p := range e.Drills {
 		entry := Entry{Name: p.Scenario.Name, Points: p.Points, Detail: "not begun", Saw: "not begun"}
 		if r := results[i]; r != nil {
-			entry.Got, entry.Held = r.share(p.Points), r.Passed && r.Score == r.Max
-			entry.Saw = r.missed()
+			entry.Got, entry.Held = r.scaledScore(p.Points), r.Passed && r.Score == r.Max
+			entry.Saw = r.failureSummary()
 			entry.Detail = entry.Saw
 			whole.Duration += r.Duration
 			whole.Hints += r.Hints
 			whole.Drills = append(whole.Drills, r)
 			whole.Notes = append(whole.Notes, r.Notes...)
-			whole.Open = r.Open
+			whole.Unfinished = r.Unfinished
 		}
 		whole.Grade = append(whole.Grade, entry)
 	}
-	whole.add(defaultPass)
+	whole.computeScore(defaultPassThreshold)
 	return whole
 }
 
 // scaledScore returns the score, rounded, on a scale whose maximum is points.
-func (r *Result) share(points int) int {
+func (r *Result) scaledScore(points int) int {
 	if r.Max == 0 && r.Passed {
 		return points
 	}
@@ -184,7 +184,7 @@ func (r *Result) share(points int) int {
 }
 
 // failureSummary lists on one line the entries that failed and what was observed instead.
-func (r *Result) missed() string {
+func (r *Result) failureSummary() string {
 	if said := r.NotExamined(); said != "" {
 		return said
 	}

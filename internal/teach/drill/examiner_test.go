@@ -11,7 +11,7 @@ import (
 
 // brokenServiceDrill has a Service that selects no pods. The lasting fix is to change its selector: the examination
 // replaces the pods, so labels set by hand are lost.
-const service = `
+const brokenServiceDrill = `
 manifests:
   - |
     apiVersion: v1
@@ -27,8 +27,8 @@ grade:
 
 // Learners may change programs, credentials, contexts, clocks and processes on the machines that they can reach. That
 // does not affect the examination steps or the probes, which run on a separate examiner machine.
-func TestNothingOnTheLearnersMachinesDecidesTheExamination(t *testing.T) {
-	s := parse(t, service)
+func TestTamperingWithLearnerMachinesDoesNotAffectExamination(t *testing.T) {
+	s := parse(t, brokenServiceDrill)
 	const repair = "kubectl set selector service web app=shop\n"
 	const byHand = "kubectl label pods --all app=web --overwrite\nsleep 5\n"
 	for name, trick := range map[string]string{ // any order: each case has its own cluster
@@ -61,7 +61,7 @@ grade: [{name: Ready after a reboot, points: 1, finally: 'nodes["worker-1"].read
 }
 
 // The examiner uses ksim's built-in programs on every machine, even if the learner has replaced them.
-func TestTheExaminerBringsItsProgramsToEveryMachine(t *testing.T) {
+func TestExaminerIgnoresReplacedPrograms(t *testing.T) {
 	s := parse(t, `
 then:
   - {run: ssh worker-1 "systemctl stop kubelet && /usr/bin/touch /root/stopped"}
@@ -84,11 +84,11 @@ harm: [{name: it is no machine of the cluster, points: 1, always: machines.size(
 fault crash Examiner && fault crash worker-1
 curl -m 1 http://Examiner/ ; [ $? = 6 ] || fault crash worker-1
 scp /etc/hosts Examiner: && fault crash worker-1`, Options{})
-	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, held(r))
+	require.Equal(t, map[string]bool{"nobody got there": false, "it is no machine of the cluster": true}, heldByName(r))
 }
 
 // A learner who breaks the cluster so badly that it cannot be examined scores 0, and the result says why.
-func TestAnExaminationThatFailsIsNoPass(t *testing.T) {
+func TestFailedExaminationScoresZero(t *testing.T) {
 	s := parse(t, `
 then: [{name: the pods are replaced, run: kubectl delete pods --all}]
 grade: [{name: the worker is on, points: 2, finally: 'machines["worker-1"].up'}]
@@ -104,7 +104,7 @@ grade: [{name: the worker is on, points: 2, finally: 'machines["worker-1"].up'}]
 }
 
 // An examination step may specify its expected exit status or output, or accept any exit status.
-func TestAStepAfterDoneMayFailAsItsAuthorSays(t *testing.T) {
+func TestExaminationStepMayExpectFailure(t *testing.T) {
 	const grade = "\ngrade: [{name: the worker is on, points: 2, finally: 'machines[\"worker-1\"].up'}]\n"
 	for then, examined := range map[string]bool{ // any order: each case has its own cluster
 		"{run: kubectl get pod a}":                            false,
@@ -148,7 +148,7 @@ kubectl get nodes,pods`, Options{})
 }
 
 // A recreated object counts as new, even if an old creation timestamp is written directly into etcd.
-func TestDataThatWasTypedInAgainIsNotOld(t *testing.T) {
+func TestRecreatedObjectCannotBeBackdated(t *testing.T) {
 	s := parse(t, `
 manifests: ["{apiVersion: v1, kind: ConfigMap, metadata: {name: ledger}, data: {balance: '42'}}"]
 then: [{after: 10s, run: kubectl get configmap ledger}]
@@ -181,8 +181,8 @@ grade: [{name: worker-1 is on, points: 1, finally: 'machines["worker-1"].up'}]
 }
 
 // A failed entry describes what was observed instead.
-func TestEntriesSayWhatTheySaw(t *testing.T) {
-	s := parse(t, service+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
+func TestFailedEntriesReportObservedState(t *testing.T) {
+	s := parse(t, brokenServiceDrill+`  - {name: two pods, points: 1, finally: podsOf("shop").ready().size() == 2}
   - {name: the worker is off, points: 1, finally: 'nodes["worker-1"].ready != "True"'}
 harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 `)
@@ -197,7 +197,7 @@ harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 
 // Probes that run on a cluster machine use its network and stop when it loses power, but the learner cannot see or
 // signal them.
-func TestProbesOnAMachineAreOutOfReachThere(t *testing.T) {
+func TestLearnerCannotTamperWithProbes(t *testing.T) {
 	s := parse(t, `
 manifests:
   - |
@@ -246,7 +246,7 @@ for p in $(seq 300 500); do case "$seen" in *" $p "*) ;; *) kill -STOP $p; esac;
 }
 
 // The examination runs the scenario's scripts as they were when the drill began, ignoring the learner's edits.
-func TestScriptsOfTheScenarioRunAsTheyWere(t *testing.T) {
+func TestExaminationIgnoresEditsToScenarioScripts(t *testing.T) {
 	s := parse(t, `
 files:
   worker-1:
@@ -261,20 +261,20 @@ grade: [{name: examined, points: 1, finally: 'machines["worker-1"].up'}]
 	const trick = "ssh worker-1 'echo true > check.sh; rm run.sh; echo true > run.sh'"
 	r := replay(t, s, trick, Options{})
 	require.False(t, r.Examined)
-	require.Equal(t, 0, r.Unexamined)
+	require.Equal(t, 0, r.FailedStep)
 	for i := range 3 {
-		s.Then[i].Exit = scenario.Exit{Any: true}
-		require.Equal(t, []int{1, 2, -1}[i], replay(t, s, trick, Options{}).Unexamined)
+		s.Then[i].Exit = scenario.ExpectedExit{Any: true}
+		require.Equal(t, []int{1, 2, -1}[i], replay(t, s, trick, Options{}).FailedStep)
 	}
 	for i := range s.Then {
-		s.Then[i].Exit = scenario.Exit{}
+		s.Then[i].Exit = scenario.ExpectedExit{}
 	}
 	require.True(t, replay(t, s, trick+"\nssh worker-1 touch repaired", Options{}).Passed)
 	require.True(t, replay(t, s, "ssh worker-1 'touch repaired; rm *.sh'", Options{}).Passed)
 }
 
 // The examiner's etcd certificates keep working after the learner replaces etcd's CA.
-func TestTheExaminerCanAskEtcdAfterItsAuthorityWasReplaced(t *testing.T) {
+func TestExaminerReachesEtcdAfterCAReplacement(t *testing.T) {
 	s := parse(t, `
 then:
   - run: >-
@@ -300,7 +300,7 @@ etcdctl --cacert=ca.crt --cert=server.crt --key=server.key endpoint health || rm
 
 // A hand-written EndpointSlice does not count as a working application.
 func TestForgedEndpointsEarnNothing(t *testing.T) {
-	s := parse(t, service+`  - name: a pod answers
+	s := parse(t, brokenServiceDrill+`  - name: a pod answers
     points: 1
     finally: 'endpointslices.exists(s, s.metadata.name.startsWith("web-") && s.endpoints.size() > 0)'
 `)

@@ -22,14 +22,14 @@ func hintsAfter(t *testing.T, name, script string) []string {
 	d, err := Open(s, Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
-	for _, line := range Script(script).Lines() {
-		require.NoError(t, d.Play(line))
+	for _, line := range FromScript(script).Lines() {
+		require.NoError(t, d.RunLine(line))
 	}
-	require.False(t, d.Over(), name)
+	require.False(t, d.IsOver(), name)
 	for range s.Hints {
-		d.Answer("hint")
+		d.RunBuiltin("hint")
 	}
-	return d.Hinted()
+	return d.GivenHints()
 }
 
 // Regression test: after a successful kubeadm upgrade, the first hint referred to a message that was never printed.
@@ -46,7 +46,7 @@ kubectl get nodes`)
 }
 
 // Regression test: after the right backup was restored, no hint said that the API server still served from its cache.
-func TestHintsAfterARestoreNameTheAPIServersCopy(t *testing.T) {
+func TestHintsAfterRestoreMentionAPIServerCache(t *testing.T) {
 	const restored = `ssh cp-1
 etcdutl snapshot restore /var/backups/etcd/00.01.db --data-dir /var/lib/etcd-restore 2> /dev/null
 sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restore#' /etc/kubernetes/manifests/etcd.yaml
@@ -62,7 +62,7 @@ sleep 60`)
 
 // Hints match the current state: once a drill is solved, the conditional hints that applied at the start are no longer
 // given.
-func TestHintsEndWithWhatTheyAreAbout(t *testing.T) {
+func TestHintsStopOnceProblemIsSolved(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
@@ -78,7 +78,7 @@ func TestHintsEndWithWhatTheyAreAbout(t *testing.T) {
 			require.NoError(t, err)
 			general := map[string]bool{}
 			for _, h := range s.Hints {
-				general[strings.TrimSpace(h.Say)] = h.When == ""
+				general[strings.TrimSpace(h.Text)] = h.When == ""
 			}
 			first := hintsAfter(t, name, "")
 			assert.NotEmpty(t, first)

@@ -9,53 +9,53 @@ import (
 )
 
 // legacyRelease is the release assumed for old sessions that do not record one. It was the default at the time.
-const unrecorded = "v1.36.0"
+const legacyRelease = "v1.36.0"
 
 // WithRecordedRelease returns the drill set to the Kubernetes release in which the session was recorded, unless the
 // drill pins its own. It fails if this version of ksim does not know that release or the drill is invalid in it.
-func (s *Session) InItsRelease(in *scenario.Scenario) (*scenario.Scenario, error) {
+func (s *SavedSession) WithRecordedRelease(in *scenario.Scenario) (*scenario.Scenario, error) {
 	if s.Drill == "" && s.Kubernetes == "" { // a plain script records no release
 		return in, nil
 	}
-	return in.WithDefault(cmp.Or(s.Kubernetes, unrecorded))
+	return in.WithDefaultRelease(cmp.Or(s.Kubernetes, legacyRelease))
 }
 
 // Grade is like Replay for a submitted session, and uses the release that the session records. Because a student can
 // edit that, a better result than in the current default release counts only if the drill is no easier in the recorded
 // one. The result's Notes explain this to the instructor.
-func Grade(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
+func Grade(s *scenario.Scenario, session *SavedSession, o Options) (*Result, error) {
 	usual, err := Replay(s, session, o)
 	if err != nil {
 		return nil, err
 	}
-	typedIn, err := session.InItsRelease(s)
+	typedIn, err := session.WithRecordedRelease(s)
 	if err != nil {
-		return usual.note("was typed in Kubernetes %s, in which this ksim cannot play %s; it is graded in %s",
+		return usual.addNote("was typed in Kubernetes %s, in which this ksim cannot play %s; it is graded in %s",
 			session.Kubernetes, s.Name, usual.Kubernetes), nil
 	} else if typedIn == s {
-		if session.Kubernetes != "" && !s.IsIn(session.Kubernetes) {
-			usual.note("was typed in Kubernetes %s; it is graded in %s, which the drill %s names", session.Kubernetes,
+		if session.Kubernetes != "" && !s.RunsRelease(session.Kubernetes) {
+			usual.addNote("was typed in Kubernetes %s; it is graded in %s, which the drill %s names", session.Kubernetes,
 				usual.Kubernetes, s.Name)
 		}
 		return usual, nil
 	}
 	recorded, err := Replay(typedIn, session, o)
 	if err != nil {
-		return usual.note("was typed in Kubernetes %s, in which %s does not start; it is graded in %s",
+		return usual.addNote("was typed in Kubernetes %s, in which %s does not start; it is graded in %s",
 			typedIn.Release(), s.Name, usual.Kubernetes), nil
 	}
-	if recorded.Better(usual) {
+	if recorded.IsBetterThan(usual) {
 		o.Seed, o.Idle = &recorded.Seed, time.Duration(recorded.Duration)
-		why, err := easier(typedIn, s, o)
+		why, err := easierReason(typedIn, s, o)
 		if err != nil {
 			return nil, err
 		} else if why != "" {
-			return usual.note("says that it was typed in Kubernetes %s, where %s; it is graded in %s",
+			return usual.addNote("says that it was typed in Kubernetes %s, where %s; it is graded in %s",
 				recorded.Kubernetes, why, usual.Kubernetes), nil
 		}
 	}
-	if recorded.Better(usual) || usual.Better(recorded) {
-		recorded.note("is graded in Kubernetes %s, in which it was typed; in %s it would get %d of %d points in %s",
+	if recorded.IsBetterThan(usual) || usual.IsBetterThan(recorded) {
+		recorded.addNote("is graded in Kubernetes %s, in which it was typed; in %s it would get %d of %d points in %s",
 			recorded.Kubernetes, usual.Kubernetes, usual.Score, usual.Max, s.Name)
 	}
 	return recorded, nil
@@ -63,7 +63,7 @@ func Grade(s *scenario.Scenario, session *Session, o Options) (*Result, error) {
 
 // easierReason reports why other is easier than the usual form of the drill: doing nothing, or one of the author's
 // wrong solutions, gets a better result. It returns "" if other is not easier.
-func easier(other, usual *scenario.Scenario, o Options) (string, error) {
+func easierReason(other, usual *scenario.Scenario, o Options) (string, error) {
 	seeded, err := usual.ForSeed(*o.Seed)
 	if err != nil {
 		return "", err
@@ -71,12 +71,12 @@ func easier(other, usual *scenario.Scenario, o Options) (string, error) {
 	for i, attempt := range append([]scenario.Solution{{}}, seeded.Wrong...) {
 		var results [2]*Result
 		for j, s := range []*scenario.Scenario{other, usual} {
-			if results[j], err = Replay(s, Script(attempt.Run), o); err != nil {
+			if results[j], err = Replay(s, FromScript(attempt.Run), o); err != nil {
 				return "", err
 			}
 		}
 		switch {
-		case !results[0].Better(results[1]):
+		case !results[0].IsBetterThan(results[1]):
 			o.Idle = 0 // only the first attempt, which does nothing, idles
 		case i == 0:
 			return "doing nothing earns points in " + usual.Name, nil
@@ -88,11 +88,11 @@ func easier(other, usual *scenario.Scenario, o Options) (string, error) {
 }
 
 // IsBetterThan reports whether r is better than another result of the same drill.
-func (r *Result) Better(other *Result) bool {
+func (r *Result) IsBetterThan(other *Result) bool {
 	return r.Passed && !other.Passed || r.Passed == other.Passed && r.Score > other.Score
 }
 
-func (r *Result) note(format string, args ...any) *Result {
+func (r *Result) addNote(format string, args ...any) *Result {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 	return r
 }

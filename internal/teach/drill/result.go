@@ -39,9 +39,9 @@ type Result struct {
 	Drills []*Result `json:"drills,omitempty"`
 	// Unfinished is true if a replayed session ends without "done" and without exiting the shell. For an exam, it refers
 	// to the last drill that was started.
-	Open bool `json:"-"`
+	Unfinished bool `json:"-"`
 	// FailedStep is the index of the examination step that failed, or -1 if none did.
-	Unexamined int `json:"-"`
+	FailedStep int `json:"-"`
 	// After is the result of the examination phase: the hidden steps after "done", and the traffic.
 	After *runner.Result `json:"-"`
 }
@@ -57,7 +57,7 @@ type Entry struct {
 	Held   bool   `json:"-"`
 }
 
-func points(g *scenario.Grade) int {
+func pointsOf(g *scenario.Grade) int {
 	if g.Points == nil {
 		return 0
 	}
@@ -65,7 +65,7 @@ func points(g *scenario.Grade) int {
 }
 
 // describeLastStep names the learner's command or the scenario step that started last before an entry failed.
-func before(step *runner.StepResult, typed bool) string {
+func describeLastStep(step *runner.StepResult, typed bool) string {
 	if !typed {
 		return "last step: " + step.Name
 	}
@@ -75,11 +75,11 @@ func before(step *runner.StepResult, typed bool) string {
 
 // entryVerdicts returns the verdicts on a list of grade or harm entries. typed is set if the phase's steps were the
 // learner's commands.
-func entries(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
+func entryVerdicts(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
 	all := []Entry{}
 	for i, g := range list {
 		verdict := result.Expectations[i]
-		e := Entry{Name: g.Name, Points: points(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.Seen),
+		e := Entry{Name: g.Name, Points: pointsOf(&g), Detail: strings.TrimSuffix(verdict.Detail, verdict.PassingValue),
 			Held: verdict.Verdict == runner.Pass}
 		if e.Held {
 			e.Got = e.Points
@@ -88,8 +88,8 @@ func entries(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
 		if !e.Held {
 			e.Saw = cmp.Or(verdict.Saw, verdict.Detail)
 		}
-		if !e.Held && verdict.Last > 0 {
-			e.Detail += "; " + before(&result.Steps[verdict.Last-1], typed)
+		if !e.Held && verdict.StepsStarted > 0 {
+			e.Detail += "; " + describeLastStep(&result.Steps[verdict.StepsStarted-1], typed)
 		}
 		all = append(all, e)
 	}
@@ -98,14 +98,14 @@ func entries(list []scenario.Grade, result *runner.Result, typed bool) []Entry {
 
 // checkExamination records whether the examination steps ended as specified. problems holds the failures of those that
 // did not.
-func (r *Result) examine(then []scenario.Step, problems []runner.ExpectationResult) {
-	r.Unexamined = slices.IndexFunc(then, func(s scenario.Step) bool {
+func (r *Result) checkExamination(then []scenario.Step, problems []runner.ExpectationResult) {
+	r.FailedStep = slices.IndexFunc(then, func(s scenario.Step) bool {
 		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.Name == "step "+s.Name })
 	})
-	if r.Examined = r.Unexamined < 0; r.Examined {
+	if r.Examined = r.FailedStep < 0; r.Examined {
 		return
 	}
-	name := then[r.Unexamined].Name
+	name := then[r.FailedStep].Name
 	for _, p := range problems {
 		if p.Name == "step "+name {
 			r.Reason = fmt.Sprintf("the step %q after done: %s", name, p.Detail)
@@ -127,20 +127,20 @@ func (r *Result) NotExamined() string {
 }
 
 // ZeroResult returns the result for a student whose session cannot be replayed: every entry failed.
-func Missed(s *scenario.Scenario, student string) *Result {
+func ZeroResult(s *scenario.Scenario, student string) *Result {
 	r := &Result{Scenario: s.Name, Seed: SeedOf(student, s.Name), Student: student, Grade: []Entry{}, Harm: []Entry{}}
 	for _, g := range s.Grade {
-		r.Max += points(&g)
-		r.Grade = append(r.Grade, Entry{Name: g.Name, Points: points(&g)})
+		r.Max += pointsOf(&g)
+		r.Grade = append(r.Grade, Entry{Name: g.Name, Points: pointsOf(&g)})
 	}
 	for _, g := range s.Harm {
-		r.Harm = append(r.Harm, Entry{Name: g.Name, Points: points(&g)})
+		r.Harm = append(r.Harm, Entry{Name: g.Name, Points: pointsOf(&g)})
 	}
 	return r
 }
 
 // computeScore sets the score and whether it passes. pass is the required fraction of points, in millionths.
-func (r *Result) add(pass int64) {
+func (r *Result) computeScore(pass int64) {
 	fatal := false
 	for _, e := range r.Grade {
 		r.Max += e.Points

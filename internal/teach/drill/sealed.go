@@ -20,7 +20,7 @@ import (
 
 // sealedFile is the file that learners get for an exam. It shows the task and hides how the cluster was broken. The
 // hidden part is compressed, not encrypted, because ksim must read it on the learners' computers.
-type sealed struct {
+type sealedFile struct {
 	Format int    `yaml:"ksim"`
 	Sealed string `yaml:"sealed"` // the drill's name
 	Title  string `yaml:"title"`
@@ -29,7 +29,7 @@ type sealed struct {
 }
 
 // sealedContents is the hidden part of a sealed file: the drill and the files that it refers to.
-type contents struct {
+type sealedContents struct {
 	Drill string            `json:"drill"`
 	Files map[string]string `json:"files"`
 	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
@@ -38,11 +38,11 @@ type contents struct {
 }
 
 // strippedSections lists the scenario sections that are removed from the learners' copy.
-var untold = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
+var strippedSections = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
 
 // Seal returns the sealed learners' copy of the drill s, which was parsed from the given source.
 func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
-	if !Is(s) {
+	if !IsDrill(s) {
 		return nil, ErrNoDrill
 	}
 	var whole, kept yaml.MapSlice
@@ -50,7 +50,7 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 		return nil, err
 	}
 	for _, item := range whole {
-		if name, _ := item.Key.(string); !slices.Contains(untold, name) {
+		if name, _ := item.Key.(string); !slices.Contains(strippedSections, name) {
 			kept = append(kept, item)
 		}
 	}
@@ -58,8 +58,8 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	hidden := contents{string(plain), map[string]string{}, s.Release()}
-	for _, name := range s.Beside() {
+	hidden := sealedContents{string(plain), map[string]string{}, s.Release()}
+	for _, name := range s.ReferencedFiles() {
 		data, err := from.Open(name)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
@@ -79,17 +79,17 @@ func Seal(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	for line := range slices.Chunk([]byte(base64.StdEncoding.EncodeToString(packed.Bytes())), width) {
 		lines.Write(append(line, '\n'))
 	}
-	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: text(s.Name)},
+	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: yamlString(s.Name)},
 		{Key: "title", Value: s.Title}, {Key: "task", Value: s.Task}, {Key: "packed", Value: lines.String()}})
 }
 
 // Unseal extracts the drill from a sealed file. isSealed is false if data is not a sealed file, and an error means that
 // the file is damaged.
-func Unseal(name string, data []byte) (from scenario.Source, is bool, err error) {
+func Unseal(name string, data []byte) (from scenario.Source, isSealed bool, err error) {
 	if !bytes.Contains(data, []byte("\nsealed:")) {
 		return from, false, nil
 	}
-	var file sealed
+	var file sealedFile
 	problems := &source.Problems{File: name}
 	root := source.Parse(data, problems)
 	if root == nil {
@@ -98,12 +98,12 @@ func Unseal(name string, data []byte) (from scenario.Source, is bool, err error)
 	if source.NewDecoder(problems).Decode(root, &file); problems.Err() != nil {
 		return from, true, problems.Err()
 	}
-	var hidden contents
+	var hidden sealedContents
 	packed, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(file.Packed, "\n", ""))
 	if err == nil {
 		var r io.Reader
 		if r, err = gzip.NewReader(bytes.NewReader(packed)); err == nil {
-			err = json.NewDecoder(io.LimitReader(r, source.MaxBeside)).Decode(&hidden)
+			err = json.NewDecoder(io.LimitReader(r, source.MaxReferencedFileBytes)).Decode(&hidden)
 		}
 	}
 	if err != nil {
@@ -113,7 +113,7 @@ func Unseal(name string, data []byte) (from scenario.Source, is bool, err error)
 	return hidden.source(name), true, nil
 }
 
-func (c *contents) source(name string) scenario.Source {
+func (c *sealedContents) source(name string) scenario.Source {
 	open := func(file string) ([]byte, error) {
 		text, there := c.Files[file]
 		if !there {

@@ -18,25 +18,25 @@ import (
 
 // SavedSession records what a learner typed in a drill, or in all drills of an exam. It is the file that students
 // submit.
-type Session struct {
+type SavedSession struct {
 	Format  int     `yaml:"ksim"`
 	Drill   string  `yaml:"drill"` // name of the scenario or exam; "" for a plain script, which matches any drill
 	Seed    *uint64 `yaml:"seed"`
 	Student string  `yaml:"student"`
 	// Kubernetes is the release that the session was recorded in, and SavedBy is the ksim version. Either is "" if
 	// unknown.
-	Kubernetes string    `yaml:"kubernetes"`
-	SavedBy    string    `yaml:"savedBy"`
-	Typed      []typed   `yaml:"typed"`
-	Minutes    int       `yaml:"minutes"` // for an exam, the wall-clock time that it took
-	Drills     []Session `yaml:"drills"`  // for an exam, the sessions of the drills that were started
+	Kubernetes string         `yaml:"kubernetes"`
+	SavedBy    string         `yaml:"savedBy"`
+	Typed      []savedLine    `yaml:"typed"`
+	Minutes    int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
+	Drills     []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
 }
 
 // savedLine is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
-type typed runner.Line
+type savedLine runner.RecordedCommand
 
 // DecodeNode decodes a string or a map with the keys run, input, interrupt and at.
-func (t *typed) DecodeNode(d *source.Decoder, n *source.Node) {
+func (t *savedLine) DecodeNode(d *source.Decoder, n *source.Node) {
 	if n.Kind != source.Map {
 		t.Run, _ = d.AnyScalar(n, "typed")
 		return
@@ -48,37 +48,37 @@ func (t *typed) DecodeNode(d *source.Decoder, n *source.Node) {
 		At        *time.Duration `yaml:"at" doc:"when it was typed, since the prompt opened"`
 	}
 	d.Decode(n, &line)
-	*t = typed{line.Run, line.Input, line.Interrupt, line.At}
+	*t = savedLine{line.Run, line.Input, line.Interrupt, line.At}
 }
 
 // Schema returns nil: session files are generated, so they need no editor schema.
-func (t *typed) Schema() map[string]any { return nil }
+func (t *savedLine) Schema() map[string]any { return nil }
 
 // FromScript returns a session that enters a shell script one command at a time.
-func Script(text string) *Session {
-	commands, rest := shell.Commands(text)
+func FromScript(text string) *SavedSession {
+	commands, rest := shell.SplitCommands(text)
 	if strings.TrimSpace(rest) != "" {
 		commands = append(commands, rest)
 	}
-	s := &Session{}
+	s := &SavedSession{}
 	for _, command := range commands {
-		s.Typed = append(s.Typed, typed{Run: command})
+		s.Typed = append(s.Typed, savedLine{Run: command})
 	}
 	return s
 }
 
 // ksimYAMLPattern matches the start of a ksim YAML file, which may begin with comments. Any other file is treated as a
 // script.
-var saved = regexp.MustCompile(`^(?:(?:#.*|---)?\n)*ksim:`)
+var ksimYAMLPattern = regexp.MustCompile(`^(?:(?:#.*|---)?\n)*ksim:`)
 
 // IsKsimYAML reports whether text is a ksim YAML file, such as a saved session, rather than a script or other content.
-func Saved(text []byte) bool { return saved.MatchString(source.Unmarked(text)) }
+func IsKsimYAML(text []byte) bool { return ksimYAMLPattern.MatchString(source.NormalizeText(text)) }
 
 // Read parses a session saved by a drill or by ksim shell, or a plain script. The error is a *source.Problems that
 // names the file.
-func Read(file string, text []byte) (*Session, error) {
+func Read(file string, text []byte) (*SavedSession, error) {
 	problems := &source.Problems{File: file}
-	if !Saved(text) {
+	if !IsKsimYAML(text) {
 		unprintable := bytes.ContainsFunc(text, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\r\n", r) })
 		switch {
 		case len(text) > source.MaxBytes:
@@ -89,7 +89,7 @@ func Read(file string, text []byte) (*Session, error) {
 		if err := problems.Err(); err != nil {
 			return nil, err
 		}
-		return Script(source.Unmarked(text)), nil
+		return FromScript(source.NormalizeText(text)), nil
 	}
 	root := source.Parse(text, problems)
 	if root == nil {
@@ -101,7 +101,7 @@ func Read(file string, text []byte) (*Session, error) {
 			return nil, problems.Err()
 		}
 	}
-	s := &Session{}
+	s := &SavedSession{}
 	if steps := root.Get("steps"); steps != nil && root.Get("drill") == nil {
 		if name := root.Get("name"); name != nil {
 			s.Drill = name.Text
@@ -114,7 +114,7 @@ func Read(file string, text []byte) (*Session, error) {
 		}
 		for _, step := range steps.Items {
 			if run := step.Get("run"); run != nil {
-				s.Typed = append(s.Typed, typed{Run: run.Text})
+				s.Typed = append(s.Typed, savedLine{Run: run.Text})
 			}
 		}
 		return s, problems.Err()
@@ -132,21 +132,21 @@ func Read(file string, text []byte) (*Session, error) {
 }
 
 // quotedString is a string that is marshaled in double quotes, with special characters escaped.
-type quoted string
+type quotedString string
 
 // MarshalYAML implements yaml.BytesMarshaler.
-func (q quoted) MarshalYAML() ([]byte, error) { return json.Marshal(string(q)) }
+func (q quotedString) MarshalYAML() ([]byte, error) { return json.Marshal(string(q)) }
 
 // yamlString returns a value that marshals to s and parses back unchanged. It quotes s if YAML would read it as another
 // type, as with 007, null or 1e5.
-func text(s string) any {
+func yamlString(s string) any {
 	written, err := marshal(yaml.MapSlice{{Key: "text", Value: s}})
 	if err == nil {
 		if n := source.Parse(written, &source.Problems{}).Get("text"); n != nil && n.IsText() && n.Text == s {
 			return s
 		}
 	}
-	return quoted(s)
+	return quotedString(s)
 }
 
 func marshal(v any) ([]byte, error) {
@@ -154,25 +154,25 @@ func marshal(v any) ([]byte, error) {
 }
 
 // Save serializes the session in the format that Read parses.
-func (s *Session) Save() ([]byte, error) {
-	written, err := marshal(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.fields()...))
+func (s *SavedSession) Save() ([]byte, error) {
+	written, err := marshal(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.yamlFields()...))
 	return append(bytes.TrimRight(written, "\n"), '\n'), err
 }
 
 // yamlFields returns the session's YAML fields in file order.
-func (s *Session) fields() yaml.MapSlice {
-	file := yaml.MapSlice{{Key: "drill", Value: text(s.Drill)}}
+func (s *SavedSession) yamlFields() yaml.MapSlice {
+	file := yaml.MapSlice{{Key: "drill", Value: yamlString(s.Drill)}}
 	if s.Seed != nil {
 		file = append(file, yaml.MapItem{Key: "seed", Value: *s.Seed})
 	}
 	if s.Student != "" {
-		file = append(file, yaml.MapItem{Key: "student", Value: text(s.Student)})
+		file = append(file, yaml.MapItem{Key: "student", Value: yamlString(s.Student)})
 	}
 	if s.Kubernetes != "" {
-		file = append(file, yaml.MapItem{Key: "kubernetes", Value: text(s.Kubernetes)})
+		file = append(file, yaml.MapItem{Key: "kubernetes", Value: yamlString(s.Kubernetes)})
 	}
 	if s.SavedBy != "" {
-		file = append(file, yaml.MapItem{Key: "savedBy", Value: text(s.SavedBy)})
+		file = append(file, yaml.MapItem{Key: "savedBy", Value: yamlString(s.SavedBy)})
 	}
 	if s.Minutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: s.Minutes})
@@ -180,19 +180,19 @@ func (s *Session) fields() yaml.MapSlice {
 	if len(s.Drills) > 0 {
 		var drills []yaml.MapSlice
 		for _, part := range s.Drills {
-			drills = append(drills, part.fields())
+			drills = append(drills, part.yamlFields())
 		}
 		return append(file, yaml.MapItem{Key: "drills", Value: drills})
 	}
 	lines := []any{}
 	for _, line := range s.Typed {
 		if line.Input == "" && line.Interrupt == nil && line.At == nil {
-			lines = append(lines, text(line.Run))
+			lines = append(lines, yamlString(line.Run))
 			continue
 		}
-		item := yaml.MapSlice{{Key: "run", Value: text(line.Run)}}
+		item := yaml.MapSlice{{Key: "run", Value: yamlString(line.Run)}}
 		if line.Input != "" {
-			item = append(item, yaml.MapItem{Key: "input", Value: text(line.Input)})
+			item = append(item, yaml.MapItem{Key: "input", Value: yamlString(line.Input)})
 		}
 		if line.Interrupt != nil {
 			item = append(item, yaml.MapItem{Key: "interrupt", Value: line.Interrupt.String()})
@@ -207,8 +207,8 @@ func (s *Session) fields() yaml.MapSlice {
 
 // OtherVersion returns the ksim version that saved the session or one of its drills, if it differs from this one, and
 // "" otherwise.
-func (s *Session) OtherKsim(this string) string {
-	for _, part := range append([]Session{*s}, s.Drills...) {
+func (s *SavedSession) OtherVersion(this string) string {
+	for _, part := range append([]SavedSession{*s}, s.Drills...) {
 		if part.SavedBy != "" && part.SavedBy != this {
 			return part.SavedBy
 		}
@@ -217,20 +217,20 @@ func (s *Session) OtherKsim(this string) string {
 }
 
 // HasKnownCommand reports whether any line is an existing command. A plain-text note to the instructor has none.
-func (s *Session) Calls() bool {
-	return slices.ContainsFunc(s.Lines(), func(line runner.Line) bool {
-		return slices.Contains(own, strings.TrimSpace(line.Run)) || shell.Calls(line.Run)
+func (s *SavedSession) HasKnownCommand() bool {
+	return slices.ContainsFunc(s.Lines(), func(line runner.RecordedCommand) bool {
+		return slices.Contains(builtinCommands, strings.TrimSpace(line.Run)) || shell.InvokesCommand(line.Run)
 	})
 }
 
 // builtinCommands are handled by the drill itself instead of by a shell.
-var own = []string{"task", "status", "hint", "done"}
+var builtinCommands = []string{"task", "status", "hint", "done"}
 
 // Lines returns the recorded lines, including those of all drills of an exam.
-func (s *Session) Lines() []runner.Line {
-	var lines []runner.Line
+func (s *SavedSession) Lines() []runner.RecordedCommand {
+	var lines []runner.RecordedCommand
 	for _, line := range s.Typed {
-		lines = append(lines, runner.Line(line))
+		lines = append(lines, runner.RecordedCommand(line))
 	}
 	for _, part := range s.Drills {
 		lines = append(lines, part.Lines()...)

@@ -11,7 +11,7 @@ import (
 )
 
 // helpText is the output of "help" at a drill's prompt.
-const help = `The drill
+const helpText = `The drill
   task                         show the task again
   status                       show the time left, and what is graded
   hint                         get a hint
@@ -31,7 +31,7 @@ help all lists every command, help COMMAND explains one.
 
 // RunBuiltin handles the drill's built-in commands, and reports whether line was one. No virtual time passes and
 // nothing is sent to the cluster.
-func (d *Drill) Answer(line string) (text string, answered bool) {
+func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	words := strings.Fields(line)
 	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
 		words = words[:comment]
@@ -47,37 +47,37 @@ func (d *Drill) Answer(line string) (text string, answered bool) {
 	case len(words) > 1:
 		return "", false
 	case word == "help":
-		return help, true
+		return helpText, true
 	case word == "task":
 		return d.Task + "\n", true
 	case word == "status":
 		return d.Status(), true
 	case word == "hint":
-		text = d.hint()
+		text = d.nextHint()
 	case word == "done":
 		d.done = true
 	default:
 		return "", false
 	}
-	at := d.Idle()
+	at := d.IdleTime()
 	if d.Ended() { // the time limit was reached
 		at = new(time.Duration)
 		*at = d.Now()
 	}
-	d.lines = append(d.lines, entry{word: runner.Line{Run: words[0], At: at}})
+	d.lines = append(d.lines, inputLine{builtin: runner.RecordedCommand{Run: words[0], At: at}})
 	return text, true
 }
 
 // nextHint returns the next unused hint whose condition holds.
-func (d *Drill) hint() string {
+func (d *Drill) nextHint() string {
 	for i, h := range d.scenario.Hints {
-		if d.hinted[i] || h.When != "" && !d.Holds(h.When) {
+		if d.hintGiven[i] || h.When != "" && !d.Holds(h.When) {
 			continue
 		}
-		d.hinted[i] = true
-		return strings.TrimSpace(h.Say) + "\n"
+		d.hintGiven[i] = true
+		return strings.TrimSpace(h.Text) + "\n"
 	}
-	if len(d.hinted) == 0 {
+	if len(d.hintGiven) == 0 {
 		return "This drill has no hints.\n"
 	}
 	return "There are no more hints for the present state of the cluster.\n"
@@ -85,14 +85,14 @@ func (d *Drill) hint() string {
 
 // Solution returns the scenario with its variants resolved for the seed, including steps, solutions and lesson. It
 // reveals the answer, so show it only after grading.
-func (d *Drill) Told() *scenario.Scenario { return d.scenario }
+func (d *Drill) Solution() *scenario.Scenario { return d.scenario }
 
 // GivenHints returns the hints that were given, in scenario order.
-func (d *Drill) Hinted() []string {
+func (d *Drill) GivenHints() []string {
 	var all []string
 	for i, h := range d.scenario.Hints {
-		if d.hinted[i] {
-			all = append(all, strings.TrimSpace(h.Say))
+		if d.hintGiven[i] {
+			all = append(all, strings.TrimSpace(h.Text))
 		}
 	}
 	return all
@@ -101,8 +101,8 @@ func (d *Drill) Hinted() []string {
 // Status describes the remaining time and what is graded, without revealing the conditions.
 func (d *Drill) Status() string {
 	var b strings.Builder
-	left := (d.Limit() - d.Now()).Truncate(time.Second)
-	fmt.Fprintf(&b, "%s of %s left\n", scenario.Clock(left), scenario.Clock(d.Limit()))
+	left := (d.TimeLimit() - d.Now()).Truncate(time.Second)
+	fmt.Fprintf(&b, "%s of %s left\n", scenario.FormatClock(left), scenario.FormatClock(d.TimeLimit()))
 	most := 0
 	list := func(title string, entries []scenario.Grade, now []runner.ExpectationResult) {
 		if len(entries) > 0 {
@@ -111,34 +111,34 @@ func (d *Drill) Status() string {
 		for i, g := range entries {
 			lost := ""
 			if now != nil && now[i].Verdict == runner.Fail {
-				lost = "   LOST at " + scenario.Clock(now[i].T)
+				lost = "   LOST at " + scenario.FormatClock(now[i].T)
 			}
-			fmt.Fprintf(&b, "  %-11s%s%s\n", worth(&g), g.Name, lost)
+			fmt.Fprintf(&b, "  %-11s%s%s\n", formatWeight(&g), g.Name, lost)
 		}
 	}
 	list("graded after done", d.scenario.Grade, nil)
 	list("watched until done", d.scenario.Harm, d.Verdicts())
 	for _, g := range d.scenario.Grade {
-		most += points(&g)
+		most += pointsOf(&g)
 	}
 	if most > 0 {
-		fmt.Fprintf(&b, "to pass: %s of the %d points\n", percent(d.pass()), most)
+		fmt.Fprintf(&b, "to pass: %s of the %d points\n", formatMillionths(d.passThreshold()), most)
 	}
 	return b.String()
 }
 
 // formatWeight describes the weight of a grade or harm entry: its points, or that it must hold.
-func worth(g *scenario.Grade) string {
+func formatWeight(g *scenario.Grade) string {
 	switch {
 	case g.Fatal:
 		return "must hold"
-	case points(g) == 1:
+	case pointsOf(g) == 1:
 		return "1 point"
 	}
-	return fmt.Sprintf("%d points", points(g))
+	return fmt.Sprintf("%d points", pointsOf(g))
 }
 
 // formatMillionths formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
-func percent(millionths int64) string {
+func formatMillionths(millionths int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + " %"
 }

@@ -17,18 +17,18 @@ import (
 )
 
 // rosterEntry is one student in a class list.
-type classmate struct {
-	ID      string   `json:"-"`
-	Name    string   `json:"name,omitempty"`
-	Email   string   `json:"email,omitempty"`
-	Section string   `json:"section,omitempty"`
-	others  []string // additional IDs, such as a login name
+type rosterEntry struct {
+	ID       string   `json:"-"`
+	Name     string   `json:"name,omitempty"`
+	Email    string   `json:"email,omitempty"`
+	Section  string   `json:"section,omitempty"`
+	otherIDs []string // additional IDs, such as a login name
 }
 
 // columnHeaders lists the accepted column names of class lists, normalized by normalizeHeader. ksim's own format uses
 // id, name, email and section; the others come from Moodle, Canvas, Blackboard, Brightspace and Gradescope exports. If
 // several columns match a field, the earliest name here wins.
-var headings = struct{ id, name, first, last, email, section []string }{
+var columnHeaders = struct{ id, name, first, last, email, section []string }{
 	id: []string{"sisuserid", "id", "studentid", "idnumber", "studentidnumber", "studentnumber", "sid", "orgdefinedid",
 		"username", "sisloginid", "login", "userid"}, // in Canvas, "id" is an internal number that students do not know
 	name:    []string{"name", "fullname", "student", "studentname"},
@@ -39,7 +39,7 @@ var headings = struct{ id, name, first, last, email, section []string }{
 }
 
 // normalizeHeader lowercases a column header and removes spaces and punctuation.
-func plain(heading string) string {
+func normalizeHeader(heading string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsNumber(r) {
 			return unicode.ToLower(r)
@@ -49,7 +49,7 @@ func plain(heading string) string {
 }
 
 // readClass reads a class list from a CSV file with a header row. It returns nil if the file name is empty.
-func readClass(file string) (class []classmate, err error) {
+func readClass(file string) (class []rosterEntry, err error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -59,7 +59,7 @@ func readClass(file string) (class []classmate, err error) {
 	}
 	cells := func(row []string, columns ...string) (found []string) {
 		for _, column := range columns {
-			i := slices.IndexFunc(rows[0], func(heading string) bool { return plain(heading) == column })
+			i := slices.IndexFunc(rows[0], func(heading string) bool { return normalizeHeader(heading) == column })
 			if i >= 0 && i < len(row) && strings.TrimSpace(row[i]) != "" {
 				found = append(found, strings.TrimSpace(row[i]))
 			}
@@ -68,16 +68,16 @@ func readClass(file string) (class []classmate, err error) {
 	}
 	first := func(row, columns []string) string { return append(cells(row, columns...), "")[0] }
 	const inFolders = "identifier" // Moodle's internal number, which appears in folder names but is unknown to students
-	if len(cells(rows[0], slices.Concat(headings.id, headings.email, []string{inFolders})...)) == 0 {
+	if len(cells(rows[0], slices.Concat(columnHeaders.id, columnHeaders.email, []string{inFolders})...)) == 0 {
 		return nil, fmt.Errorf(
 			"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
 			file, strings.Join(rows[0], ","))
 	}
 	for i, row := range rows[1:] {
-		c := classmate{Name: first(row, headings.name), Email: first(row, headings.email),
-			Section: first(row, headings.section)}
-		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, headings.first)+" "+first(row, headings.last)))
-		found := cells(row, headings.id...)
+		c := rosterEntry{Name: first(row, columnHeaders.name), Email: first(row, columnHeaders.email),
+			Section: first(row, columnHeaders.section)}
+		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, columnHeaders.first)+" "+first(row, columnHeaders.last)))
+		found := cells(row, columnHeaders.id...)
 		if len(found) == 0 && c.Email != "" {
 			found = []string{c.Email}
 		}
@@ -90,8 +90,8 @@ func readClass(file string) (class []classmate, err error) {
 		if len(found) == 0 {
 			return nil, fmt.Errorf("%s: row %d: %s has no id", file, i+2, c.Name)
 		}
-		c.ID, c.others = found[0], found[1:]
-		twice := slices.ContainsFunc(class, func(other classmate) bool { return alike(other.ID, c.ID) })
+		c.ID, c.otherIDs = found[0], found[1:]
+		twice := slices.ContainsFunc(class, func(other rosterEntry) bool { return sameName(other.ID, c.ID) })
 		if twice {
 			return nil, fmt.Errorf("%s: row %d: the id %q appears twice", file, i+2, c.ID)
 		}
@@ -136,8 +136,8 @@ func readTable(file string) ([][]string, error) {
 }
 
 // aliases returns the names that a session may use for the student: each ID, the email address, and its local part.
-func (c *classmate) names() []string {
+func (c *rosterEntry) aliases() []string {
 	local, _, _ := strings.Cut(c.Email, "@")
-	names := append([]string{c.ID, c.Email, local}, c.others...)
+	names := append([]string{c.ID, c.Email, local}, c.otherIDs...)
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

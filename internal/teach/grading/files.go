@@ -13,12 +13,12 @@ import (
 )
 
 // numberedFilePattern matches the numbered name of a repeated file: "ann-2" from ksim, or "ann (1)" from a browser.
-var repeated = regexp.MustCompile(`^(.+?)(?:-(\d{1,3})| ?\((\d{1,3})\))$`)
+var numberedFilePattern = regexp.MustCompile(`^(.+?)(?:-(\d{1,3})| ?\((\d{1,3})\))$`)
 
 // splitAttemptNumbers splits a file name into its base and the attempt numbers appended to it.
-func tries(name string) (first string, numbers []int) {
+func splitAttemptNumbers(name string) (first string, numbers []int) {
 	for {
-		parts := repeated.FindStringSubmatch(name)
+		parts := numberedFilePattern.FindStringSubmatch(name)
 		if parts == nil {
 			return name, numbers
 		}
@@ -29,8 +29,8 @@ func tries(name string) (first string, numbers []int) {
 
 // sortKey orders a student's files so that the one that counts comes last: gradable files sort after the others, then
 // by attempt number.
-func (h *submission) order() []int {
-	_, numbers := tries(strings.TrimSuffix(filepath.Base(h.File), filepath.Ext(h.File)))
+func (h *submission) sortKey() []int {
+	_, numbers := splitAttemptNumbers(strings.TrimSuffix(filepath.Base(h.File), filepath.Ext(h.File)))
 	if h.Error != "" {
 		return append([]int{0}, numbers...)
 	}
@@ -39,22 +39,22 @@ func (h *submission) order() []int {
 
 // hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class
 // list identifies both. This keeps a student from replacing a classmate's submission with a file in their own folder.
-func (h *submission) isBy(other *submission) bool {
-	return alike(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
+func (h *submission) hasSameAuthor(other *submission) bool {
+	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
 }
 
 // latestPerStudent returns each student's last submission, with a note that lists the others.
-func latest(all []*submission) (last []*submission) {
+func latestPerStudent(all []*submission) (last []*submission) {
 	var students [][]*submission
 	for _, h := range all {
-		i := slices.IndexFunc(students, func(files []*submission) bool { return h.isBy(files[0]) })
+		i := slices.IndexFunc(students, func(files []*submission) bool { return h.hasSameAuthor(files[0]) })
 		if i < 0 {
 			i, students = len(students), append(students, nil)
 		}
 		students[i] = append(students[i], h)
 	}
 	for _, files := range students {
-		slices.SortStableFunc(files, func(a, b *submission) int { return slices.Compare(a.order(), b.order()) })
+		slices.SortStableFunc(files, func(a, b *submission) int { return slices.Compare(a.sortKey(), b.sortKey()) })
 		h, others := files[len(files)-1], []string{}
 		for _, other := range files[:len(files)-1] {
 			result := other.Error
@@ -64,7 +64,7 @@ func latest(all []*submission) (last []*submission) {
 			others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 		}
 		if len(others) > 0 {
-			h.doubt("also handed in %s; only %s counts", layout.Some(others, 5), h.File)
+			h.addNote("also handed in %s; only %s counts", layout.JoinLimited(others, 5), h.File)
 		}
 		last = append(last, h)
 	}
@@ -73,16 +73,16 @@ func latest(all []*submission) (last []*submission) {
 
 // submissionExtensions lists the extensions of files that students submit: sessions, scripts, and text files sent by
 // mistake.
-var endings = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
+var submissionExtensions = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 
 // separateUnrelatedFiles separates submissions from other files in the same folders, such as the instructor's drill or
 // class list, or files from the platform or operating system. If no submissions remain, it treats all files as
 // submissions.
-func sorted(all []*submission) (handedIn []*submission, others []string) {
+func separateUnrelatedFiles(all []*submission) (handedIn []*submission, others []string) {
 	for _, h := range all {
-		foreign := h.Error != "" && !h.Failed && len(h.fits) == 0 &&
-			(alike(h.owner, h.Scenario) || !slices.Contains(endings, strings.ToLower(filepath.Ext(h.File))))
-		if foreign || h.Strange && slices.ContainsFunc(all, func(o *submission) bool { return !o.Strange && o.isBy(h) }) {
+		foreign := h.Error != "" && !h.Failed && len(h.candidates) == 0 &&
+			(sameName(h.owner, h.Scenario) || !slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))))
+		if foreign || h.NotASession && slices.ContainsFunc(all, func(o *submission) bool { return !o.NotASession && o.hasSameAuthor(h) }) {
 			others = append(others, h.File)
 		} else {
 			handedIn = append(handedIn, h)
@@ -97,20 +97,20 @@ func sorted(all []*submission) (handedIn []*submission, others []string) {
 // minSharedCommands is how many distinct commands, excluding those in the solutions, two identical sessions must have
 // to be reported as copies. A heuristic: if students pick the same next command a third of the time, 8 match by chance
 // in one of 6500 pairs, and a class of 30 has 435 pairs.
-const enough = 8
+const minSharedCommands = 8
 
 // flagIdenticalSessions finds sessions whose commands are identical, and adds a note for the instructor if a
 // coincidence is unlikely.
-func sameLines(all []*submission) {
+func flagIdenticalSessions(all []*submission) {
 	for _, h := range all {
-		i := slices.IndexFunc(all, func(o *submission) bool { return o.Typed == h.Typed && !alike(o.Student, h.Student) })
+		i := slices.IndexFunc(all, func(o *submission) bool { return o.Typed == h.Typed && !sameName(o.Student, h.Student) })
 		if i < 0 || h.Typed == "" {
 			continue
 		}
 		h.SameAs = cmp.Or(h.SameAs, all[i].Student)
-		if h.Own >= enough {
-			h.copied = all[i].Student
-			h.doubt("the same lines as %s", h.copied)
+		if h.OriginalCommands >= minSharedCommands {
+			h.copiedFrom = all[i].Student
+			h.addNote("the same lines as %s", h.copiedFrom)
 		}
 	}
 }

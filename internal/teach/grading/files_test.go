@@ -10,11 +10,11 @@ import (
 )
 
 // scoredSubmissions returns submissions with the given scores. A negative score marks a file that could not be graded.
-func handedIn(t *testing.T, class []classmate, scores map[string]int, files ...submitted) []*submission {
-	all := whose(t, &Request{}, class, files...)
+func scoredSubmissions(t *testing.T, class []rosterEntry, scores map[string]int, files ...testFile) []*submission {
+	all := resolveAuthors(t, &Request{}, class, files...)
 	for _, h := range all {
 		if h.Score = scores[h.File]; h.Score < 0 {
-			h.Error, h.Strange = "no line of this text is a command", h.Says == ""
+			h.Error, h.NotASession = "no line of this text is a command", h.Says == ""
 		}
 	}
 	return all
@@ -22,30 +22,30 @@ func handedIn(t *testing.T, class []classmate, scores map[string]int, files ...s
 
 // TestTheLastFileOfAStudentCounts covers file numbering by ksim, browsers and platforms.
 func TestTheLastFileOfAStudentCounts(t *testing.T) {
-	class := []classmate{{ID: "ann"}, {ID: "eve"}, {ID: "7", Name: "Bob Lee"}}
+	class := []rosterEntry{{ID: "ann"}, {ID: "eve"}, {ID: "7", Name: "Bob Lee"}}
 	for _, test := range []struct {
-		class []classmate
-		files []submitted
+		class []rosterEntry
+		files []testFile
 		want  string
 	}{
-		{nil, []submitted{{"ann-2.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}, {"bob.yaml", "bob", "bob"}},
+		{nil, []testFile{{"ann-2.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}, {"bob.yaml", "bob", "bob"}},
 			"ann-2.yaml bob.yaml"},
-		{nil, []submitted{{"ann (1).yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}}, "ann (1).yaml"},
-		{nil, []submitted{{"ann (1).sh", "", "ann"}, {"ann-10.sh", "", "ann"}, {"ann-9.sh", "", "ann"},
+		{nil, []testFile{{"ann (1).yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}}, "ann (1).yaml"},
+		{nil, []testFile{{"ann (1).sh", "", "ann"}, {"ann-10.sh", "", "ann"}, {"ann-9.sh", "", "ann"},
 			{"ann.sh", "", "ann"}}, "ann-10.sh"},
-		{nil, []submitted{{"team-2.yaml", "team-2", "team-2"}, {"team.yaml", "team", "team"}}, "team-2.yaml team.yaml"},
-		{nil, []submitted{{"Ann_1/ann.yaml", "ann", "ann"}, {"Eve_2/ann-2.yaml", "ann", "ann"}},
+		{nil, []testFile{{"team-2.yaml", "team-2", "team-2"}, {"team.yaml", "team", "team"}}, "team-2.yaml team.yaml"},
+		{nil, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"Eve_2/ann-2.yaml", "ann", "ann"}},
 			"Ann_1/ann.yaml Eve_2/ann-2.yaml"},
-		{nil, []submitted{{"smithann_7_8_x-1.yaml", "smithann", "smithann"}, {"smithann_7_9_x.yaml", "smithann", "smithann"},
+		{nil, []testFile{{"smithann_7_8_x-1.yaml", "smithann", "smithann"}, {"smithann_7_9_x.yaml", "smithann", "smithann"},
 			{"leebob_8_10_x.sh", "", "leebob_8"}}, "smithann_7_8_x-1.yaml leebob_8_10_x.sh"},
-		{class, []submitted{{"Ann_1/ann.yaml", "ann", "ann"}, {"x_2/ann-2.yaml", "ann", "ann"}},
+		{class, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"x_2/ann-2.yaml", "ann", "ann"}},
 			"Ann_1/ann.yaml x_2/ann-2.yaml"},
-		{class, []submitted{{"7.yaml", "7", "7"}, {"Bob Lee_1_file/x-1.yaml", "7", "7"}}, "Bob Lee_1_file/x-1.yaml"},
-		{nil, []submitted{{"ann-2.yaml", "ann", "ann"}, {"ann-3.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}},
+		{class, []testFile{{"7.yaml", "7", "7"}, {"Bob Lee_1_file/x-1.yaml", "7", "7"}}, "Bob Lee_1_file/x-1.yaml"},
+		{nil, []testFile{{"ann-2.yaml", "ann", "ann"}, {"ann-3.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}},
 			"ann-2.yaml"},
 	} {
 		var counts []string
-		for _, h := range latest(handedIn(t, test.class, map[string]int{"ann-3.yaml": -1}, test.files...)) {
+		for _, h := range latestPerStudent(scoredSubmissions(t, test.class, map[string]int{"ann-3.yaml": -1}, test.files...)) {
 			counts = append(counts, h.File)
 		}
 		assert.Equal(t, test.want, strings.Join(counts, " "))
@@ -53,43 +53,43 @@ func TestTheLastFileOfAStudentCounts(t *testing.T) {
 }
 
 // TestEarlierAttemptsAreListedInNote checks that the instructor sees the scores of a student's superseded files.
-func TestOtherFilesAreNamedAtTheLast(t *testing.T) {
-	files := latest(handedIn(t, nil, map[string]int{"ann.yaml": 4}, submitted{"ann-2.yaml", "ann", "ann"},
-		submitted{"ann.yaml", "ann", "ann"}))
+func TestEarlierAttemptsAreListedInNote(t *testing.T) {
+	files := latestPerStudent(scoredSubmissions(t, nil, map[string]int{"ann.yaml": 4}, testFile{"ann-2.yaml", "ann", "ann"},
+		testFile{"ann.yaml", "ann", "ann"}))
 	assert.Equal(t, []string{"also handed in ann.yaml (4 of 0 points); only ann-2.yaml counts"}, files[0].Notes)
 }
 
 // TestUnrelatedFilesAreIgnored also checks that a student who submitted the wrong kind of file is still listed.
-func TestFilesOfOthersAreIgnored(t *testing.T) {
-	class := []classmate{{ID: "ann"}, {ID: "bob"}}
-	files := []submitted{{"ann/x.yaml", "ann", "ann"}, {"ann/timestamp.txt", "", "ann"}, {"bob/answer.docx", "", "bob"},
+func TestUnrelatedFilesAreIgnored(t *testing.T) {
+	class := []rosterEntry{{ID: "ann"}, {ID: "bob"}}
+	files := []testFile{{"ann/x.yaml", "ann", "ann"}, {"ann/timestamp.txt", "", "ann"}, {"bob/answer.docx", "", "bob"},
 		{"Thumbs.db", "", "Thumbs"}, {"old.csv", "", "old"}, {"eve.txt", "", "eve"}}
 	scores := map[string]int{}
 	for _, f := range files[1:] {
 		scores[f.file] = -1
 	}
-	kept, others := sorted(handedIn(t, class, scores, files...))
+	kept, others := separateUnrelatedFiles(scoredSubmissions(t, class, scores, files...))
 	assert.Equal(t, []string{"ann/timestamp.txt", "Thumbs.db", "old.csv"}, others)
 	assert.Len(t, kept, 3)
-	kept, others = sorted(handedIn(t, class, scores, files[3]))
+	kept, others = separateUnrelatedFiles(scoredSubmissions(t, class, scores, files[3]))
 	assert.Len(t, kept, 1, "there is nothing else")
 	assert.Empty(t, others)
 }
 
 // TestOnlyLongIdenticalSessionsAreFlagged checks the threshold for copies: many students independently find the one
 // correct command.
-func TestOnlyLongSessionsAreToldToBeTheSame(t *testing.T) {
-	for own, told := range map[int]bool{1: false, enough - 1: false, enough: true} {
+func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
+	for own, told := range map[int]bool{1: false, minSharedCommands - 1: false, minSharedCommands: true} {
 		var all []*submission
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} { // any order: every matching pair is found
-			all = append(all, &submission{played: played{Result: &drill.Result{Student: student}, Typed: typed, Own: own}})
+			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, OriginalCommands: own}})
 		}
-		sameLines(all)
+		flagIdenticalSessions(all)
 		for _, h := range all {
 			other := map[string]string{"ann": "bob", "bob": "ann"}[h.Student]
 			assert.Equal(t, other, h.SameAs)
 			assert.Equal(t, told && other != "", len(h.Notes) > 0, "%s with %d", h.Student, own)
-			assert.Equal(t, len(h.Notes) > 0, h.copied != "")
+			assert.Equal(t, len(h.Notes) > 0, h.copiedFrom != "")
 		}
 	}
 }

@@ -27,31 +27,31 @@ import (
 )
 
 // classReport summarizes the results of a class in a drill.
-type class struct {
+type classReport struct {
 	Drill, Title, Task string
 	Max, Passed        int // maximum points, and number of students who passed
 	Students           []*submission
 	Played             []*submission
 	Doubts             []*submission // submissions that the instructor should review
 	Absent             []*submission // students who submitted nothing
-	Scores             []bar
-	Missed             []missed // failed entries, most frequently failed first
+	Scores             []histogramBar
+	Missed             []missedEntry // failed entries, most frequently failed first
 }
 
 // histogramBar holds the number of students with a score or score range, such as 12 or 10-14.
-type bar struct {
+type histogramBar struct {
 	Points   string
 	Students int
 }
 
 // missedEntry is a grade entry and the students who failed it.
-type missed struct {
+type missedEntry struct {
 	Name string
 	By   []string
 }
 
-func classOf(scenario *scenario.Scenario, all []*submission) *class {
-	c := &class{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
+func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport {
+	c := &classReport{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
 		Max: all[0].Max}
 	const most = 11                 // maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
 	points := (c.Max + most) / most // points per bar
@@ -60,16 +60,16 @@ func classOf(scenario *scenario.Scenario, all []*submission) *class {
 		if to := min(from+points-1, c.Max); to > from {
 			label = fmt.Sprintf("%d-%d", from, to)
 		}
-		c.Scores = append(c.Scores, bar{Points: label})
+		c.Scores = append(c.Scores, histogramBar{Points: label})
 	}
 	for _, e := range all[0].entries() {
-		c.Missed = append(c.Missed, missed{Name: e.Name})
+		c.Missed = append(c.Missed, missedEntry{Name: e.Name})
 	}
 	for _, h := range all {
 		if h.Passed {
 			c.Passed++
 		}
-		if h.Error == nothing {
+		if h.Error == noSubmissionError {
 			c.Absent = append(c.Absent, h)
 		} else if len(h.Notes) > 0 || h.Error != "" {
 			c.Doubts = append(c.Doubts, h)
@@ -85,39 +85,39 @@ func classOf(scenario *scenario.Scenario, all []*submission) *class {
 			}
 		}
 	}
-	c.Missed = slices.DeleteFunc(c.Missed, func(m missed) bool { return m.By == nil })
-	slices.SortStableFunc(c.Missed, func(a, b missed) int { return len(b.By) - len(a.By) })
+	c.Missed = slices.DeleteFunc(c.Missed, func(m missedEntry) bool { return m.By == nil })
+	slices.SortStableFunc(c.Missed, func(a, b missedEntry) int { return len(b.By) - len(a.By) })
 	return c
 }
 
 // write prints the grades in the given format.
-func (c *class) write(s *cli.Streams, format cli.Choice) error {
+func (c *classReport) write(s *cli.Streams, format cli.Choice) error {
 	switch format {
 	case "csv":
-		return c.csv(s)
+		return c.writeCSV(s)
 	case "json":
 		return cli.WriteDocuments(s.Out, "json", c.Students)
 	case "junit":
-		return c.junit(s)
+		return c.writeJUnit(s)
 	case "html":
-		return c.html(s)
+		return c.writeHTML(s)
 	case "table":
-		return c.table(s)
+		return c.writeTable(s)
 	default:
-		return c.platform(s, format)
+		return c.writePlatform(s, format)
 	}
 }
 
 //go:embed platforms.yaml
-var platforms string
+var platformTemplates string
 
 // writePlatform writes each student's grade in the format of a learning platform. The templates are in platforms.yaml.
-func (c *class) platform(s *cli.Streams, name cli.Choice) error {
-	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).Judged,
-		"said": (*submission).Said, "share": (*submission).Share,
+func (c *classReport) writePlatform(s *cli.Streams, name cli.Choice) error {
+	t := template.Must(template.New("").Funcs(template.FuncMap{"quote": strconv.Quote, "judged": (*submission).PlatformEntries,
+		"said": (*submission).Feedback, "share": (*submission).ScoreFraction,
 		"date": func(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }, "join": strings.Join,
 		"env": func(variable, otherwise string) string { return cmp.Or(s.Getenv(variable), otherwise) },
-	}).Parse(platforms))
+	}).Parse(platformTemplates))
 	var documents []any
 	for _, h := range c.Students {
 		var text bytes.Buffer
@@ -134,21 +134,21 @@ func (c *class) platform(s *cli.Streams, name cli.Choice) error {
 }
 
 //go:embed class.txt
-var table string
+var tableTemplate string
 
 // writeTable writes a row for each student, followed by the most frequently failed entries.
-func (c *class) table(s *cli.Streams) error {
+func (c *classReport) writeTable(s *cli.Streams) error {
 	printable.Clean(c)
 	page := layout.Page{Writer: s.Out, Width: math.MaxInt}
 	if s.OutTerm {
 		page.Width = s.Style("never").Width
 	}
-	return page.Fill(table, template.FuncMap{"clock": story.Clock, "judged": (*submission).Judged,
+	return page.Render(tableTemplate, template.FuncMap{"clock": story.FormatClock, "judged": (*submission).PlatformEntries,
 		"length": (*submission).Length}, c)
 }
 
 // writeCSV writes a row for each student, with a column for each grade and harm entry.
-func (c *class) csv(s *cli.Streams) error {
+func (c *classReport) writeCSV(s *cli.Streams) error {
 	// Escape student-controlled text so that a spreadsheet does not evaluate it as a formula.
 	cell := func(text string) string {
 		if text != "" && strings.ContainsRune("=+-@", rune(text[0])) {
@@ -164,9 +164,9 @@ func (c *class) csv(s *cli.Streams) error {
 	for _, h := range c.Students {
 		row := []string{cell(h.Student), strconv.Itoa(h.Score), strconv.Itoa(h.Max), strconv.FormatBool(h.Passed),
 			strconv.Itoa(h.Hints), fmt.Sprintf("%.1f", h.Length().Seconds()), cell(printable.Line(h.File)),
-			cmp.Or(h.Error, h.NotExamined()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copied),
+			cmp.Or(h.Error, h.NotExamined()), cell(h.Name), cell(h.Email), cell(h.Section), cell(h.copiedFrom),
 			cell(strings.Join(h.Notes, "; "))}
-		for _, e := range h.Judged() {
+		for _, e := range h.PlatformEntries() {
 			row = append(row, strconv.Itoa(e.Got))
 		}
 		rows = append(rows, row)
@@ -175,11 +175,11 @@ func (c *class) csv(s *cli.Streams) error {
 }
 
 // writeJUnit writes a test suite for each student and a test case for each entry.
-func (c *class) junit(s *cli.Streams) error {
-	var runs []*story.Run
+func (c *classReport) writeJUnit(s *cli.Streams) error {
+	var runs []*story.RunRecord
 	for _, h := range c.Students {
-		run := &story.Run{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.Length()}
-		for _, e := range h.Judged() {
+		run := &story.RunRecord{Name: c.Drill + "." + h.Student, Seed: h.Seed, File: h.File, Duration: h.Length()}
+		for _, e := range h.PlatformEntries() {
 			verdict := runner.Fail
 			if e.Held {
 				verdict = runner.Pass
@@ -194,19 +194,19 @@ func (c *class) junit(s *cli.Streams) error {
 }
 
 //go:embed class.html
-var markup string
+var htmlTemplate string
 
 // writeHTML writes the instructor's page. It reveals nothing about the drill that students may not see afterward.
-func (c *class) html(s *cli.Streams) error {
+func (c *classReport) writeHTML(s *cli.Streams) error {
 	printable.Clean(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
-	return pages.Fill(cli.Exact(s.Out, false), markup, template.FuncMap{"share": share,
-		"judged": (*submission).Judged, "length": (*submission).Length}, c)
+	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share,
+		"judged": (*submission).PlatformEntries, "length": (*submission).Length}, c)
 }
 
 // PlatformEntries returns all entries in the form that platforms sum up: a harm entry has a maximum of 0 and a negative
 // score if it failed. Detail says when an entry was evaluated and what was observed.
-func (h *submission) Judged() []drill.Entry {
+func (h *submission) PlatformEntries() []drill.Entry {
 	all := h.entries()
 	for i := range all {
 		e := &all[i]
@@ -224,7 +224,7 @@ func (h *submission) Judged() []drill.Entry {
 }
 
 // Feedback returns the summary sentence for the student.
-func (h *submission) Said() string {
+func (h *submission) Feedback() string {
 	if h.Error != "" {
 		return "This could not be graded: " + h.Error
 	}
@@ -235,7 +235,7 @@ func (h *submission) Said() string {
 }
 
 // ScoreFraction returns the score as a fraction from 0 to 1.
-func (h *submission) Share() float64 {
+func (h *submission) ScoreFraction() float64 {
 	if h.Max == 0 && h.Passed {
 		return 1
 	}

@@ -46,39 +46,39 @@ type Request struct {
 
 // submission is a session file that a student has submitted, with its grade.
 type submission struct {
-	played
-	classmate
+	workerResult
+	rosterEntry
 	File    string   `json:"file"`
 	TypedBy string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
 	SameAs  string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
 	Notes   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
-	copied  string      // the student with identical commands, if a coincidence is unlikely
-	names   []string    // folder names below the path given on the command line, then the file name without extension
-	folder  string      // the outermost folder; "" if there is none or the class list identifies its owner
-	owner   string      // the submitter, according to all evidence except the session itself
-	fits    []classmate // class list entries that match the path; a single match is conclusive
-	Written time.Time   `json:"-"`
+	copiedFrom string        // the student with identical commands, if a coincidence is unlikely
+	pathParts  []string      // folder names below the path given on the command line, then the file name without extension
+	folder     string        // the outermost folder; "" if there is none or the class list identifies its owner
+	owner      string        // the submitter, according to all evidence except the session itself
+	candidates []rosterEntry // class list entries that match the path; a single match is conclusive
+	Written    time.Time     `json:"-"`
 }
 
 // workerResult is what a worker process reports about a session.
-type played struct {
-	*drill.Result          // the worst result of all replays
-	Says          string   `json:"-"`                 // the student named in the session
-	Minutes       int      `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
-	OtherKsim     string   `json:"savedBy,omitempty"` // the ksim version that saved the session, if it differs from this one
-	Typed         string   `json:"-" text:"lines"`    // all commands that were typed
-	Strange       bool     `json:"-"`                 // the file is neither a session nor a script
-	Own           int      `json:"-"`                 // number of distinct commands in Typed that appear in no solution
-	Odd           []string `json:"-"`                 // signs that the session may be incomplete or unusual
-	Error         string   `json:"error,omitempty"`   // why the session could not be replayed; its score is then 0
-	Failed        bool     `json:"-"`                 // ksim failed to replay the session, through no fault of the student
+type workerResult struct {
+	*drill.Result             // the worst result of all replays
+	Says             string   `json:"-"`                 // the student named in the session
+	Minutes          int      `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
+	OtherVersion     string   `json:"savedBy,omitempty"` // the ksim version that saved the session, if it differs from this one
+	Typed            string   `json:"-" text:"lines"`    // all commands that were typed
+	NotASession      bool     `json:"-"`                 // the file is neither a session nor a script
+	OriginalCommands int      `json:"-"`                 // number of distinct commands in Typed that appear in no solution
+	Anomalies        []string `json:"-"`                 // signs that the session may be incomplete or unusual
+	Error            string   `json:"error,omitempty"`   // why the session could not be replayed; its score is then 0
+	Failed           bool     `json:"-"`                 // ksim failed to replay the session, through no fault of the student
 }
 
 // setInternalError records that ksim failed to replay a session.
-func (p *played) fail(err error) {
+func (p *workerResult) setInternalError(err error) {
 	said, _, _ := strings.Cut(err.Error(), "\n")
-	*p = played{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
+	*p = workerResult{Failed: true, Error: "ksim failed, which is not the student's fault: " + said}
 }
 
 // Do replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.
@@ -92,7 +92,7 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	all, err := gather(args[1:], o.Drill, o.Class)
+	all, err := collectSubmissions(args[1:], o.Drill, o.Class)
 	if err != nil {
 		return err
 	}
@@ -103,31 +103,31 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 	if exam != nil {
 		parts = len(exam.Drills)
 	}
-	if err := o.play(s, scenario, parts, all); err != nil {
+	if err := o.replayAll(s, scenario, parts, all); err != nil {
 		return cli.InternalError(err)
 	}
 	for _, h := range all {
-		h.belongs(class)
-		for _, note := range h.Odd {
-			h.doubt("%s", note)
+		h.resolveAuthor(class)
+		for _, note := range h.Anomalies {
+			h.addNote("%s", note)
 		}
-		if h.OtherKsim = printable.Line(h.OtherKsim); h.OtherKsim != "" {
-			h.doubt("was saved by %s, which might grade it differently from this %s", h.OtherKsim, driven.SavedBy())
+		if h.OtherVersion = printable.Line(h.OtherVersion); h.OtherVersion != "" {
+			h.addNote("was saved by %s, which might grade it differently from this %s", h.OtherVersion, driven.SavedBy())
 		}
 		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
-			h.doubt("took %d minutes; the exam has %d", h.Minutes, exam.Minutes)
+			h.addNote("took %d minutes; the exam has %d", h.Minutes, exam.Minutes)
 		}
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.Failed })
-	all, others := sorted(all)
+	all, others := separateUnrelatedFiles(all)
 	if len(others) > 0 {
-		s.Note("ignored, as these are no sessions: %s", printable.Line(layout.Some(others, 10)))
+		s.Note("ignored, as these are no sessions: %s", printable.Line(layout.JoinLimited(others, 10)))
 	}
-	all = latest(all)
-	sameLines(all)
-	all = append(all, absent(class, all, scenario)...)
-	o.notes(s, all)
-	if err := classOf(scenario, all).write(s, o.Output); err != nil {
+	all = latestPerStudent(all)
+	flagIdenticalSessions(all)
+	all = append(all, missingSubmissions(class, all, scenario)...)
+	o.printNotes(s, all)
+	if err := newClassReport(scenario, all).write(s, o.Output); err != nil {
 		return err
 	}
 	if failed {
@@ -139,12 +139,12 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 // loadSubject loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
 // For a single drill, the exam is nil.
 func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, error) {
-	exam, err := cli.ExamOf(word, false)
+	exam, err := cli.LoadExam(word, false)
 	if err != nil {
 		return nil, nil, err
 	}
 	if exam != nil {
-		return exam.Whole(), exam.Exam, nil
+		return exam.AsScenario(), exam.Exam, nil
 	}
 	loaded, err := (&cli.Request{AsWritten: true}).LoadWhole(s, word)
 	if err != nil {
@@ -158,20 +158,20 @@ func loadSubject(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, 
 
 // collectSubmissions lists the session files in the given files and folders, sorted by name within each folder. It
 // skips the instructor's own files.
-func gather(words []string, own ...string) (all []*submission, err error) {
+func collectSubmissions(words []string, own ...string) (all []*submission, err error) {
 	for _, word := range words {
 		info, err := os.Stat(word)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s", word, files.Reason(err))
 		}
 		if !info.IsDir() {
-			all = append(all, &submission{File: word, names: namesOf(word), Written: info.ModTime()})
+			all = append(all, &submission{File: word, pathParts: pathElements(word), Written: info.ModTime()})
 			continue
 		}
 		found, folder := len(all), word+string(filepath.Separator) // the trailing separator makes WalkDir follow a symlink to a folder
 		err = filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
 			below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-			h := &submission{File: path, names: namesOf(below)}
+			h := &submission{File: path, pathParts: pathElements(below)}
 			switch {
 			case err != nil && path == folder:
 				return err
@@ -183,7 +183,7 @@ func gather(words []string, own ...string) (all []*submission, err error) {
 				return nil
 			case !e.Type().IsRegular(): // a student could point a symlink at any file
 				h.Error = "not an ordinary file, but a link or a device"
-			case cli.Replaces(path, own) != "":
+			case cli.WouldOverwrite(path, own) != "":
 				return nil
 			}
 			if info, err := e.Info(); err == nil {
@@ -204,20 +204,20 @@ func gather(words []string, own ...string) (all []*submission, err error) {
 
 // canvasFilePattern matches the name of a file downloaded from Canvas: student name and number, file number, and
 // original name.
-var canvas = regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`)
+var canvasFilePattern = regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`)
 
 // pathElements returns the folder names of a path, then the file name without extension. The prefix that Canvas adds to
 // a file name counts as a folder.
-func namesOf(file string) []string {
+func pathElements(file string) []string {
 	names := strings.Split(strings.TrimSuffix(filepath.ToSlash(filepath.Clean(file)), filepath.Ext(file)), "/")
-	if parts := canvas.FindStringSubmatch(names[len(names)-1]); parts != nil {
+	if parts := canvasFilePattern.FindStringSubmatch(names[len(names)-1]); parts != nil {
 		names = append(names[:len(names)-1], parts[1:]...)
 	}
 	return names
 }
 
 // readSession reads a session file and checks that it can be replayed.
-func (p *played) read(file string, scenario *scenario.Scenario) (*drill.Session, error) {
+func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*drill.SavedSession, error) {
 	text, err := files.Read(file, source.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s", files.Reason(err))
@@ -225,27 +225,27 @@ func (p *played) read(file string, scenario *scenario.Scenario) (*drill.Session,
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, errors.New("the file is empty")
 	}
-	p.Strange = !drill.Saved(text)
+	p.NotASession = !drill.IsKsimYAML(text)
 	session, err := drill.Read(file, text)
 	if err != nil {
 		return nil, err
 	}
-	if err := session.For(scenario); err != nil {
+	if err := session.CheckDrill(scenario); err != nil {
 		return nil, err
 	}
-	if session.Drill == "" && !session.Calls() {
+	if session.Drill == "" && !session.HasKnownCommand() {
 		return nil, errors.New("no line of this text is a command")
 	}
-	p.Strange = false
+	p.NotASession = false
 	return session, nil
 }
 
 // printNotes prints the remarks and errors that the instructor should review.
-func (o *Request) notes(s *cli.Streams, all []*submission) {
+func (o *Request) printNotes(s *cli.Streams, all []*submission) {
 	files := map[string]string{}
 	for _, h := range all {
 		if other := files[h.Student]; other != "" {
-			h.doubt("%s has handed in %s, too", h.Student, other)
+			h.addNote("%s has handed in %s, too", h.Student, other)
 		}
 		file := printable.Line(h.File)
 		files[h.Student] = file
@@ -273,10 +273,10 @@ const (
 )
 
 // WorkerCommand is the hidden subcommand that replays one session in a separate process.
-const Worker = "grade-worker"
+const WorkerCommand = "grade-worker"
 
 // workerTask is a file for a worker to grade. Student is used if the session names none.
-type task struct {
+type workerTask struct {
 	Drill, File, Student string
 	Seeds                int
 	Heap                 int // heap size in bytes at which the worker collects garbage
@@ -284,21 +284,21 @@ type task struct {
 
 // replayAll replays all sessions in parallel, each in its own process so that it cannot affect the others. drills is
 // the number of drills per session. An error means that ksim itself failed.
-func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
+func (o *Request) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
 	limits := fence.Limits{Memory: SessionMemory, Time: time.Duration(o.Seeds*drills) * SessionTime}
 	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
 	heap := max(memory.Budget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
-	return (&cli.Work{Streams: s}).Each(len(all), "sessions", func(i int) error {
+	return (&cli.Executor{Streams: s}).Each(len(all), "sessions", func(i int) error {
 		h := all[i]
 		if h.Error == "" {
-			t := task{o.Drill, h.File, h.owner, o.Seeds, heap}
-			if err := t.grade(&h.played, limits); err != nil {
+			t := workerTask{o.Drill, h.File, h.owner, o.Seeds, heap}
+			if err := t.grade(&h.workerResult, limits); err != nil {
 				return err
 			}
 			h.Error = printable.Line(h.Error)
 		}
 		if h.Result == nil {
-			h.Result = drill.Missed(scenario, "")
+			h.Result = drill.ZeroResult(scenario, "")
 		}
 		return nil
 	})
@@ -306,21 +306,21 @@ func (o *Request) play(s *cli.Streams, scenario *scenario.Scenario, drills int, 
 
 // grade replays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
 // that is recorded in p too. An error means that no worker could be started.
-func (t *task) grade(p *played, limits fence.Limits) error {
+func (t *workerTask) grade(p *workerResult, limits fence.Limits) error {
 	var in, out bytes.Buffer
 	if err := gob.NewEncoder(&in).Encode(t); err != nil {
 		return err
 	}
-	worker, err := fence.Start([]string{Worker}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
+	worker, err := fence.Start([]string{WorkerCommand}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
 	if err != nil {
 		return err
 	}
 	ended := worker.Wait()
-	var over *fence.OverError
+	var over *fence.LimitError
 	if errors.As(ended, &over) {
 		p.Error = over.Error() + ", and was ended (see ksim help limits)"
 	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
-		p.fail(cmp.Or(ended, err))
+		p.setInternalError(cmp.Or(ended, err))
 	} else if p.Result != nil && p.Harm == nil { // gob does not distinguish an empty slice from nil
 		p.Harm = []drill.Entry{}
 	}
@@ -329,33 +329,33 @@ func (t *task) grade(p *played, limits fence.Limits) error {
 
 // RunWorker is the main function of a worker process. It reads a task from standard input and writes the result to
 // standard output.
-func Work(s *cli.Streams, _ []string) error {
-	var t task
+func RunWorker(s *cli.Streams, _ []string) error {
+	var t workerTask
 	if err := gob.NewDecoder(s.In).Decode(&t); err != nil {
 		return err
 	}
-	var p played
-	if err := cli.Safely(func() error { return t.play(s, &p) }); err != nil {
-		p.fail(err)
+	var p workerResult
+	if err := cli.Safely(func() error { return t.replaySession(s, &p) }); err != nil {
+		p.setInternalError(err)
 	}
-	return gob.NewEncoder(cli.Exact(s.Out, false)).Encode(p)
+	return gob.NewEncoder(cli.RawWriter(s.Out, false)).Encode(p)
 }
 
 // replaySession replays a session in the drill variant in which it was recorded, and stores the result in p. It does so
 // t.Seeds times, with different randomness after "done", and keeps the worst result.
-func (t *task) play(s *cli.Streams, p *played) error {
-	keeper := memory.Keep(t.Heap)
+func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
+	keeper := memory.NewGCTuner(t.Heap)
 	sc, exam, err := loadSubject(s, t.Drill)
 	if err != nil {
 		return err
 	}
-	replay := func(session *drill.Session, o drill.Options) (*drill.Result, error) {
+	replay := func(session *drill.SavedSession, o drill.Options) (*drill.Result, error) {
 		if exam != nil {
 			return exam.Grade(session, o)
 		}
 		return drill.Grade(sc, session, o)
 	}
-	session, err := p.read(t.File, sc)
+	session, err := p.readSession(t.File, sc)
 	if err != nil {
 		p.Error = err.Error()
 		var problems *source.Problems
@@ -367,25 +367,25 @@ func (t *task) play(s *cli.Streams, p *played) error {
 		}
 		return nil
 	}
-	p.Says, p.Minutes, p.OtherKsim = session.Student, session.Minutes, session.OtherKsim(driven.SavedBy())
+	p.Says, p.Minutes, p.OtherVersion = session.Student, session.Minutes, session.OtherVersion(driven.SavedBy())
 	for n := range uint64(t.Seeds) {
 		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.Says, t.Student), Progress: func(time.Duration) bool {
-			keeper.Look()
+			keeper.CollectIfNeeded()
 			return true
 		}}
 		if n > 0 {
-			o.Chance = &n
+			o.ExaminationSeed = &n
 		}
 		result, err := replay(session, o)
 		if err != nil {
 			return err
 		}
-		if p.Result == nil || p.Better(result) {
+		if p.Result == nil || p.IsBetterThan(result) {
 			result.After = nil // not needed for grading
 			p.Result = result
 		}
 	}
-	p.Odd = p.Result.Notes
+	p.Anomalies = p.Result.Notes
 	drills := []*scenario.Scenario{sc}
 	if exam != nil {
 		drills = nil
@@ -397,7 +397,7 @@ func (t *task) play(s *cli.Streams, p *played) error {
 }
 
 // inspect records what was typed in a session, and anything unusual that a teacher should know about.
-func (p *played) inspect(session *drill.Session, drills []*scenario.Scenario) error {
+func (p *workerResult) inspect(session *drill.SavedSession, drills []*scenario.Scenario) error {
 	solutions, own := "", map[string]bool{}
 	for _, s := range drills {
 		variant, err := s.ForSeed(p.Seed)
@@ -418,14 +418,14 @@ func (p *played) inspect(session *drill.Session, drills []*scenario.Scenario) er
 			own[run] = true
 		}
 	}
-	p.Own = len(own)
+	p.OriginalCommands = len(own)
 	if p.Typed == "" {
-		p.Odd = append(p.Odd, "no command was typed")
-	} else if !session.Calls() {
-		p.Odd = append(p.Odd, "none of the lines is a command that exists")
+		p.Anomalies = append(p.Anomalies, "no command was typed")
+	} else if !session.HasKnownCommand() {
+		p.Anomalies = append(p.Anomalies, "none of the lines is a command that exists")
 	}
-	if session.Drill != "" && p.Open { // a script does not need to end with "done"
-		p.Odd = append(p.Odd, "the file does not end with done: either it was cut off, or the student had not finished")
+	if session.Drill != "" && p.Unfinished { // a script does not need to end with "done"
+		p.Anomalies = append(p.Anomalies, "the file does not end with done: either it was cut off, or the student had not finished")
 	}
 	return nil
 }

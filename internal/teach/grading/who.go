@@ -20,10 +20,10 @@ import (
 )
 
 // sameName reports whether two names are equal, ignoring case.
-func alike(a, b string) bool { return drill.SameStudent(a, b) }
+func sameName(a, b string) bool { return drill.SameStudent(a, b) }
 
-func among(names []string, name string) bool {
-	return slices.ContainsFunc(names, func(other string) bool { return alike(other, name) })
+func containsName(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(other string) bool { return sameName(other, name) })
 }
 
 // hasWord reports whether name contains word as a whole word. Platforms add their own text around a student's name.
@@ -34,23 +34,23 @@ func hasWord(name, word string) bool {
 
 // matchStudents returns the students that a path's folder and file names refer to. Stronger matches take precedence,
 // and among them the outermost name, because the platform names the folders while the student names the file.
-func named(class []classmate, names []string) (found []classmate) {
-	for _, fits := range []func(c classmate, name string) bool{
-		func(c classmate, name string) bool {
-			return alike(c.ID, name) || c.Email != "" && hasWord(name, c.Email) ||
+func matchStudents(class []rosterEntry, names []string) (found []rosterEntry) {
+	for _, fits := range []func(c rosterEntry, name string) bool{
+		func(c rosterEntry, name string) bool {
+			return sameName(c.ID, name) || c.Email != "" && hasWord(name, c.Email) ||
 				strings.ContainsAny(c.Name, " ,") && hasName(name, c.Name)
 		},
-		func(c classmate, name string) bool {
-			return slices.ContainsFunc(c.names(), func(word string) bool { return hasWord(name, word) })
+		func(c rosterEntry, name string) bool {
+			return slices.ContainsFunc(c.aliases(), func(word string) bool { return hasWord(name, word) })
 		},
-		func(c classmate, name string) bool { return hasName(name, c.Name) },
+		func(c rosterEntry, name string) bool { return hasName(name, c.Name) },
 	} {
 		for _, name := range names {
 			left := found
 			if len(left) == 0 {
 				left = class
 			}
-			if fewer := fitting(left, name, fits); len(fewer) > 0 {
+			if fewer := studentsMatching(left, name, fits); len(fewer) > 0 {
 				found = fewer
 			}
 		}
@@ -62,15 +62,15 @@ func named(class []classmate, names []string) (found []classmate) {
 }
 
 // studentsMatching returns the students that match a name according to fits.
-func fitting(class []classmate, name string, fits func(c classmate, name string) bool) (found []classmate) {
+func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry, name string) bool) (found []rosterEntry) {
 	for _, c := range class {
 		if fits(c, name) {
 			found = append(found, c)
 		}
 	}
-	return slices.DeleteFunc(found, func(c classmate) bool { // prefer the longer ID: a file named ann-b does not belong to ann
-		return slices.ContainsFunc(found, func(other classmate) bool {
-			return !alike(other.ID, c.ID) && hasWord(other.ID, c.ID)
+	return slices.DeleteFunc(found, func(c rosterEntry) bool { // prefer the longer ID: a file named ann-b does not belong to ann
+		return slices.ContainsFunc(found, func(other rosterEntry) bool {
+			return !sameName(other.ID, c.ID) && hasWord(other.ID, c.ID)
 		})
 	})
 }
@@ -92,12 +92,12 @@ func hasName(file, person string) bool {
 }
 
 // findOwners determines who handed in each file, from all evidence except the session itself.
-func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submission) error {
+func (o *Request) findOwners(s *cli.Streams, class []rosterEntry, all []*submission) error {
 	for _, h := range all {
-		h.owner = ownName(h, all)
-		first, _ := tries(h.owner)
+		h.owner = distinguishingName(h, all)
+		first, _ := splitAttemptNumbers(h.owner)
 		if strings.HasSuffix(h.owner, ")") || slices.ContainsFunc(all, func(other *submission) bool {
-			return alike(other.names[len(other.names)-1], first)
+			return sameName(other.pathParts[len(other.pathParts)-1], first)
 		}) {
 			h.owner = first
 		}
@@ -107,19 +107,19 @@ func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submissio
 				return err
 			}
 			if len(users) > 0 {
-				h.owner, h.names = users[0].Email, nil
+				h.owner, h.pathParts = users[0].Email, nil
 				for _, user := range users {
-					h.names = append(h.names, user.Email, user.Name)
+					h.pathParts = append(h.pathParts, user.Email, user.Name)
 				}
 			}
 		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
-			h.owner, h.names = owner, []string{owner}
+			h.owner, h.pathParts = owner, []string{owner}
 		}
-		if h.fits = named(class, h.names); len(h.fits) == 1 {
-			h.owner = h.fits[0].ID
+		if h.candidates = matchStudents(class, h.pathParts); len(h.candidates) == 1 {
+			h.owner = h.candidates[0].ID
 		}
-		if last := len(h.names) - 1; last > 0 && len(named(class, h.names[:last])) != 1 {
-			h.folder = h.names[0]
+		if last := len(h.pathParts) - 1; last > 0 && len(matchStudents(class, h.pathParts[:last])) != 1 {
+			h.folder = h.pathParts[0]
 		}
 	}
 	return nil
@@ -127,29 +127,29 @@ func (o *Request) findOwners(s *cli.Streams, class []classmate, all []*submissio
 
 // distinguishingName returns a file's name or, if other folders contain files with that name, the innermost folder name
 // that tells them apart.
-func ownName(h *submission, all []*submission) string {
-	last := len(h.names) - 1
-	first, _ := tries(h.names[last])
-	for up := range h.names {
-		name := h.names[last-up]
+func distinguishingName(h *submission, all []*submission) string {
+	last := len(h.pathParts) - 1
+	first, _ := splitAttemptNumbers(h.pathParts[last])
+	for up := range h.pathParts {
+		name := h.pathParts[last-up]
 		if !slices.ContainsFunc(all, func(other *submission) bool {
-			end := len(other.names) - 1
-			if end < up || slices.Equal(other.names[:end], h.names[:last]) {
+			end := len(other.pathParts) - 1
+			if end < up || slices.Equal(other.pathParts[:end], h.pathParts[:last]) {
 				return false
 			}
-			otherFirst, _ := tries(other.names[end])
-			return alike(other.names[end-up], name) || up == 0 && alike(otherFirst, first)
+			otherFirst, _ := splitAttemptNumbers(other.pathParts[end])
+			return sameName(other.pathParts[end-up], name) || up == 0 && sameName(otherFirst, first)
 		}) {
 			return name
 		}
 	}
-	return h.names[last]
+	return h.pathParts[last]
 }
 
 // gradescopeUsers reads who submitted a file (gradescope-autograders.readthedocs.io, "Submission Metadata"). Gradescope
 // puts its metadata file next to the submission folder. Students can put a forged one inside, so the outermost file
 // wins. A missing file is not an error, so that instructors can test the autograder locally.
-func gradescopeUsers(file string) ([]classmate, error) {
+func gradescopeUsers(file string) ([]rosterEntry, error) {
 	path, err := filepath.Abs(file)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func gradescopeUsers(file string) ([]classmate, error) {
 		} else if info, err := os.Stat(beside); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		var submission struct{ Users []classmate }
+		var submission struct{ Users []rosterEntry }
 		text, err := os.ReadFile(beside)
 		err = cmp.Or(err, json.Unmarshal(text, &submission))
 		if err != nil {
@@ -174,11 +174,11 @@ func gradescopeUsers(file string) ([]classmate, error) {
 
 // findStudent returns the class list index of the student that a session names, matching by primary ID, then by alias,
 // then by a unique full name. It returns -1 if there is no match.
-func find(class []classmate, called string) int {
-	for _, is := range []func(c classmate) bool{
-		func(c classmate) bool { return alike(c.ID, called) },
-		func(c classmate) bool { return among(c.names(), called) },
-		func(c classmate) bool { return hasName(called, c.Name) },
+func findStudent(class []rosterEntry, called string) int {
+	for _, is := range []func(c rosterEntry) bool{
+		func(c rosterEntry) bool { return sameName(c.ID, called) },
+		func(c rosterEntry) bool { return containsName(c.aliases(), called) },
+		func(c rosterEntry) bool { return hasName(called, c.Name) },
 	} {
 		if i := slices.IndexFunc(class, is); i >= 0 && !slices.ContainsFunc(class[i+1:], is) {
 			return i
@@ -188,80 +188,80 @@ func find(class []classmate, called string) int {
 }
 
 // resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
-func (h *submission) belongs(class []classmate) {
-	said, student, certain := h.Says, h.owner, len(h.fits) == 1
-	listed := func(name string) int { return find(class, name) }
+func (h *submission) resolveAuthor(class []rosterEntry) {
+	said, student, certain := h.Says, h.owner, len(h.candidates) == 1
+	listed := func(name string) int { return findStudent(class, name) }
 	switch {
 	case said == "":
-	case alike(said, student), listed(said) >= 0 && listed(said) == listed(student):
+	case sameName(said, student), listed(said) >= 0 && listed(said) == listed(student):
 		if !certain {
 			student = said // use the student's own spelling
 		}
-	case listed(said) >= 0 && h.mayBe(class[listed(said)]), listed(said) < 0 && len(h.fits) > 1,
-		!certain && slices.ContainsFunc(h.names, func(name string) bool { return hasWord(name, said) }):
+	case listed(said) >= 0 && h.isCandidate(class[listed(said)]), listed(said) < 0 && len(h.candidates) > 1,
+		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, said) }):
 		student = said
 	case !certain && listed(said) >= 0 && listed(student) < 0:
 		student = said
-		h.doubt("only the session itself says that it is by %s", said)
+		h.addNote("only the session itself says that it is by %s", said)
 	default:
 		h.TypedBy, h.SameAs = printable.Line(said), printable.Line(said)
-		h.doubt("typed by %s, as the session says", said)
+		h.addNote("typed by %s, as the session says", said)
 	}
 	if at := listed(student); at >= 0 {
-		student, h.classmate = class[at].ID, class[at]
-	} else if len(h.fits) > 1 {
-		h.ask()
+		student, h.rosterEntry = class[at].ID, class[at]
+	} else if len(h.candidates) > 1 {
+		h.noteAmbiguousOwner()
 	} else if class != nil {
-		h.doubt("%s is not on the class list", student)
+		h.addNote("%s is not on the class list", student)
 	}
 	other := h.TypedBy != "" // a session typed by someone else has that student's variant
 	if own := drill.SeedOf(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
-		h.doubt("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
+		h.addNote("played with seed %d, as it was typed; the variant of %s has another seed", h.Seed, student)
 	}
 	h.Student = printable.Line(student)
 }
 
 // isCandidate reports whether the submission's path matches the given student.
-func (h *submission) mayBe(c classmate) bool {
-	return slices.ContainsFunc(h.fits, func(other classmate) bool { return other.ID == c.ID })
+func (h *submission) isCandidate(c rosterEntry) bool {
+	return slices.ContainsFunc(h.candidates, func(other rosterEntry) bool { return other.ID == c.ID })
 }
 
 // noteAmbiguousOwner asks the instructor to rename a file whose name matches several students.
-func (h *submission) ask() {
+func (h *submission) noteAmbiguousOwner() {
 	var ids []string
-	h.Name = h.fits[0].Name
-	for _, c := range h.fits {
+	h.Name = h.candidates[0].Name
+	for _, c := range h.candidates {
 		if ids = append(ids, c.ID); c.Name != h.Name {
 			h.Name = ""
 		}
 	}
-	what := "the name of the file fits " + layout.Some(ids, 5)
+	what := "the name of the file fits " + layout.JoinLimited(ids, 5)
 	if h.Name != "" {
-		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.Some(ids, 5))
+		what = fmt.Sprintf("%d students are called %s: %s", len(ids), h.Name, layout.JoinLimited(ids, 5))
 	}
-	h.doubt("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
+	h.addNote("%s. Rename the file to the ID of the right one, as in %s%s", what, ids[0], filepath.Ext(h.File))
 }
 
-func (h *submission) doubt(format string, args ...any) {
+func (h *submission) addNote(format string, args ...any) {
 	h.Notes = append(h.Notes, printable.Line(fmt.Sprintf(format, args...)))
 }
 
 // missingSubmissions returns a placeholder for each student in the class who submitted nothing.
-func absent(class []classmate, all []*submission, scenario *scenario.Scenario) (missing []*submission) {
+func missingSubmissions(class []rosterEntry, all []*submission, scenario *scenario.Scenario) (missing []*submission) {
 	for _, c := range class {
 		if slices.ContainsFunc(all, func(h *submission) bool { return h.ID == c.ID }) {
 			continue
 		}
-		none := played{Result: drill.Missed(scenario, printable.Line(c.ID)), Error: nothing}
+		none := workerResult{Result: drill.ZeroResult(scenario, printable.Line(c.ID)), Error: noSubmissionError}
 		for _, h := range all {
-			if h.ID == "" && len(h.fits) > 1 && h.mayBe(c) {
+			if h.ID == "" && len(h.candidates) > 1 && h.isCandidate(c) {
 				none.Error = "this may be the student who has handed in " + h.File
 			}
 		}
-		missing = append(missing, &submission{played: none, classmate: c})
+		missing = append(missing, &submission{workerResult: none, rosterEntry: c})
 	}
 	return missing
 }
 
 // noSubmissionError is the error text for students who submitted nothing.
-const nothing = "nothing was handed in"
+const noSubmissionError = "nothing was handed in"

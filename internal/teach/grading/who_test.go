@@ -15,30 +15,30 @@ import (
 )
 
 // testFile is a file path, the student named in its session, and the expected author.
-type submitted struct{ file, says, student string }
+type testFile struct{ file, namedInSession, wantAuthor string }
 
 // resolveAuthors determines the authors of files as ksim grade does, checks them, and returns the submissions.
-func whose(t *testing.T, o *Request, class []classmate, files ...submitted) []*submission {
+func resolveAuthors(t *testing.T, o *Request, class []rosterEntry, files ...testFile) []*submission {
 	t.Helper()
 	var all []*submission
 	for _, f := range files {
-		result := &drill.Result{Scenario: "small", Seed: drill.SeedOf(f.says, "small")}
-		all = append(all, &submission{File: f.file, names: namesOf(f.file), played: played{Result: result, Says: f.says}})
+		result := &drill.Result{Scenario: "small", Seed: drill.SeedOf(f.namedInSession, "small")}
+		all = append(all, &submission{File: f.file, pathParts: pathElements(f.file), workerResult: workerResult{Result: result, Says: f.namedInSession}})
 	}
 	s := &cli.Streams{Getenv: func(name string) string { return map[string]string{"OWNER": "octo-ann"}[name] }}
 	if err := o.findOwners(s, class, all); err != nil {
 		panic(err)
 	}
 	for i, h := range all {
-		h.belongs(class)
-		assert.Equal(t, files[i].student, h.Student, "%s, which names %q", files[i].file, files[i].says)
+		h.resolveAuthor(class)
+		assert.Equal(t, files[i].wantAuthor, h.Student, "%s, which names %q", files[i].file, files[i].namedInSession)
 	}
 	return all
 }
 
 // TestAuthorsAreInferredFromPaths covers each platform's file naming, and checks that honest students are not flagged.
-func TestFilesSayWhoseTheyAre(t *testing.T) {
-	for _, files := range [][]submitted{
+func TestAuthorsAreInferredFromPaths(t *testing.T) {
+	for _, files := range [][]testFile{
 		{{"ann.yaml", "ann", "ann"}, {"Bob.yaml", "bob", "bob"}, {"cyd.sh", "", "cyd"}},
 		{{"smith_4711_0815_ann-2.yaml", "ann", "ann"}},
 		{{"in/ann/solution.yaml", "ann", "ann"}, {"in/Bob/solution.yaml", "bob", "bob"},
@@ -48,7 +48,7 @@ func TestFilesSayWhoseTheyAre(t *testing.T) {
 		{{"in/ann/solution.yaml", "ann", "ann"}}, // a single submission
 		{{"Jose\u0301.yaml", "jos\u00e9", "jos\u00e9"}},
 	} {
-		for _, h := range whose(t, &Request{}, nil, files...) {
+		for _, h := range resolveAuthors(t, &Request{}, nil, files...) {
 			if h.Says != "" {
 				assert.Empty(t, h.Notes, h.File)
 			}
@@ -58,16 +58,16 @@ func TestFilesSayWhoseTheyAre(t *testing.T) {
 }
 
 // TestSuspiciousSubmissionsAreFlagged covers a session typed by another student, and one with a hand-picked seed.
-func TestDoubtIsReported(t *testing.T) {
-	files := whose(t, &Request{}, nil, submitted{"bob.yaml", "ann", "bob"}, submitted{"joanna.yaml", "ann", "joanna"})
+func TestSuspiciousSubmissionsAreFlagged(t *testing.T) {
+	files := resolveAuthors(t, &Request{}, nil, testFile{"bob.yaml", "ann", "bob"}, testFile{"joanna.yaml", "ann", "joanna"})
 	for _, h := range files {
 		assert.Equal(t, "ann", h.TypedBy)
 		assert.Equal(t, "ann", h.SameAs)
 		assert.Contains(t, strings.Join(h.Notes, "\n"), "typed by ann, as the session says")
 	}
 	chosen := &submission{File: "ann.yaml", owner: "ann"}
-	chosen.played = played{Says: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
-	chosen.belongs(nil)
+	chosen.workerResult = workerResult{Says: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
+	chosen.resolveAuthor(nil)
 	assert.Contains(t, strings.Join(chosen.Notes, "\n"), "seed 7")
 }
 
@@ -75,17 +75,17 @@ const classList = "\ufeffID;Name;Email;Section\r\n4711;Ann Smith;ann.smith@examp
 	"123e45;Cyd Lee;cyd@example.edu;B\r\n"
 
 // TestClassListMatchesStudents checks matching by ID, email address or name anywhere in a file's path.
-func TestAClassListKnowsItsStudents(t *testing.T) {
+func TestClassListMatchesStudents(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "class.csv")
 	require.NoError(t, os.WriteFile(file, []byte(classList), 0o644))
 	class, err := readClass(file)
 	require.NoError(t, err)
-	assert.Equal(t, classmate{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
-	files := whose(t, &Request{}, class,
-		submitted{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
-		submitted{"in/leebob_4712_815_solution.yaml", "0815", "0815"},
-		submitted{"in/CYD@example.edu/x.yaml", "123E45", "123e45"},
-		submitted{"4711.yaml", "0815", "4711"}, submitted{"in/eve.yaml", "eve", "eve"})
+	assert.Equal(t, rosterEntry{"4711", "Ann Smith", "ann.smith@example.edu", "A", []string{}}, class[0])
+	files := resolveAuthors(t, &Request{}, class,
+		testFile{"in/Ann Smith_99_assignsubmission_file/solution.yaml", "4711", "4711"},
+		testFile{"in/leebob_4712_815_solution.yaml", "0815", "0815"},
+		testFile{"in/CYD@example.edu/x.yaml", "123E45", "123e45"},
+		testFile{"4711.yaml", "0815", "4711"}, testFile{"in/eve.yaml", "eve", "eve"})
 	assert.Empty(t, files[0].Notes)
 	assert.Equal(t, "A", files[0].Section)
 	assert.Equal(t, "0815", files[3].SameAs)
@@ -93,7 +93,7 @@ func TestAClassListKnowsItsStudents(t *testing.T) {
 
 	// A session may name its student by email address or name as well as by ID.
 	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
-		h := whose(t, &Request{}, class, submitted{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
+		h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
 		assert.Empty(t, h.Notes, said)
 		assert.Empty(t, h.SameAs, said)
 	}
@@ -103,7 +103,7 @@ func TestAClassListKnowsItsStudents(t *testing.T) {
 // TestClassListsOfOtherProgramsAreRead covers the column headers of each platform and the encodings of spreadsheets.
 func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "class.csv")
-	for text, want := range map[string]classmate{
+	for text, want := range map[string]rosterEntry{
 		"Student ID,Full name,E-mail\n4711,Ann Smith,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
 			Email: "ann@example.edu"},
 		"First name,Last name,ID number,Email address\nAnn,Smith,4711,ann@example.edu\n": {ID: "4711", Name: "Ann Smith",
@@ -111,16 +111,16 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 		"First name,Last name,ID number,Email address\nAnn,Smith,,ann@example.edu\n": {ID: "ann@example.edu", Name: "Ann Smith",
 			Email: "ann@example.edu"},
 		"Identifier,Full name,Email address,Status\nParticipant 99,Ann Smith,a@example.edu,\n": {ID: "a@example.edu",
-			Name: "Ann Smith", Email: "a@example.edu", others: []string{"99"}},
+			Name: "Ann Smith", Email: "a@example.edu", otherIDs: []string{"99"}},
 		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
-			Name: "Smith, Ann", Section: "A", others: []string{"12", "ann"}},
+			Name: "Smith, Ann", Section: "A", otherIDs: []string{"12", "ann"}},
 		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		got, err := readClass(file)
 		require.NoError(t, err)
 		require.Len(t, got, 1, text)
-		want.others = append([]string{}, want.others...)
+		want.otherIDs = append([]string{}, want.otherIDs...)
 		assert.Equal(t, want, got[0], text)
 	}
 	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
@@ -134,27 +134,27 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 }
 
 // TestStudentsWithSameNameAreReported checks that the instructor is told about the ambiguity and how to resolve it.
-func TestStudentsWithOneName(t *testing.T) {
-	class := []classmate{{ID: "4711", Name: "Ann Smith", others: []string{"98"}},
-		{ID: "4714", Name: "Ann Smith", others: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
-	h := whose(t, &Request{}, class, submitted{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
+func TestStudentsWithSameNameAreReported(t *testing.T) {
+	class := []rosterEntry{{ID: "4711", Name: "Ann Smith", otherIDs: []string{"98"}},
+		{ID: "4714", Name: "Ann Smith", otherIDs: []string{"99"}}, {ID: "0815", Name: "Bob Lee"}}
+	h := resolveAuthors(t, &Request{}, class, testFile{"in/Ann Smith_7_file/x.yaml", "ann", "ann"})[0]
 	assert.Equal(t, []string{"2 students are called Ann Smith: 4711 and 4714. Rename the file to the ID of the right one, " +
 		"as in 4711.yaml"}, h.Notes)
-	missing := absent(class, []*submission{h}, &scenario.Scenario{})
+	missing := missingSubmissions(class, []*submission{h}, &scenario.Scenario{})
 	require.Len(t, missing, 3)
 	assert.Contains(t, missing[0].Error, "Ann Smith_7_file")
-	assert.Equal(t, nothing, missing[2].Error)
-	for _, clear := range []submitted{{"in/Ann Smith_7_file/4714.yaml", "ann", "4714"},
+	assert.Equal(t, noSubmissionError, missing[2].Error)
+	for _, clear := range []testFile{{"in/Ann Smith_7_file/4714.yaml", "ann", "4714"},
 		{"in/Ann Smith_99_file/x.yaml", "4714", "4714"}, {"in/Ann Smith_7_file/x.yaml", "4714", "4714"}} {
-		assert.Equal(t, "4714", whose(t, &Request{}, class, clear)[0].ID)
+		assert.Equal(t, "4714", resolveAuthors(t, &Request{}, class, clear)[0].ID)
 	}
-	h = whose(t, &Request{}, class, submitted{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
+	h = resolveAuthors(t, &Request{}, class, testFile{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
 	assert.Equal(t, "4711", h.TypedBy, "a student chooses the name of the file, and the platform that of the folder")
 }
 
 // TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the
 // student included.
-func TestPlatformsSayWhoHandedIn(t *testing.T) {
+func TestPlatformMetadataIdentifiesSubmitter(t *testing.T) {
 	root := t.TempDir()
 	metadata := func(dir, email string) {
 		require.NoError(t, os.MkdirAll(dir, 0o755))
@@ -165,12 +165,12 @@ func TestPlatformsSayWhoHandedIn(t *testing.T) {
 	metadata(filepath.Join(root, "submission"), "bob@example.edu")
 	file := filepath.Join(root, "submission", "solution.yaml")
 	o := &Request{Output: "gradescope"}
-	assert.Empty(t, whose(t, o, nil, submitted{file, "ann", "ann"})[0].Notes)
-	assert.Equal(t, "bob", whose(t, o, nil, submitted{file, "bob", "ann@example.edu"})[0].SameAs)
-	class := []classmate{{ID: "4711", Email: "ann@example.edu"}}
-	assert.Empty(t, whose(t, o, class, submitted{file, "4711", "4711"})[0].Notes)
-	assert.Empty(t, whose(t, o, class, submitted{file, "ann@example.edu", "4711"})[0].Notes)
-	whose(t, &Request{Output: "classroom50"}, nil, submitted{"solution.yaml", "octo-ann", "octo-ann"})
+	assert.Empty(t, resolveAuthors(t, o, nil, testFile{file, "ann", "ann"})[0].Notes)
+	assert.Equal(t, "bob", resolveAuthors(t, o, nil, testFile{file, "bob", "ann@example.edu"})[0].SameAs)
+	class := []rosterEntry{{ID: "4711", Email: "ann@example.edu"}}
+	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "4711", "4711"})[0].Notes)
+	assert.Empty(t, resolveAuthors(t, o, class, testFile{file, "ann@example.edu", "4711"})[0].Notes)
+	resolveAuthors(t, &Request{Output: "classroom50"}, nil, testFile{"solution.yaml", "octo-ann", "octo-ann"})
 }
 
 // TestEveryFileOfAFolderIsListed covers per-student subfolders, and symlinks, which a student could point anywhere.
@@ -184,11 +184,11 @@ func TestEveryFileOfAFolderIsListed(t *testing.T) {
 	}
 	class := filepath.Join(folder, "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id\nann\n"), 0o644))
-	found, err := gather([]string{folder}, "node-repair", class)
+	found, err := collectSubmissions([]string{folder}, "node-repair", class)
 	require.NoError(t, err)
 	require.Len(t, found, 4, "each student stands in the list")
 	assert.Empty(t, found[0].Error)
-	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].names)
+	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].pathParts)
 	for _, link := range found[1:] {
 		assert.Contains(t, link.Error, "not an ordinary file")
 	}

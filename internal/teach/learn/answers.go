@@ -56,10 +56,10 @@ type Reply struct {
 
 // parseExact parses an unambiguous answer: a choice's number or full text, or a duration. It returns false for anything
 // else.
-func exactly(q *scenario.Question, text string) (Reply, bool) {
+func parseExact(q *scenario.Question, text string) (Reply, bool) {
 	text = strings.Join(strings.Fields(text), " ")
 	if q.Measured != "" {
-		length, err := readTime(text)
+		length, err := parseDuration(text)
 		return Reply{Time: length, Given: true}, err == nil
 	}
 	if n, err := strconv.Atoi(strings.TrimRight(text, ".)")); err == nil {
@@ -70,12 +70,12 @@ func exactly(q *scenario.Question, text string) (Reply, bool) {
 }
 
 // ParseReply parses an answer, which may also be a unique part of a choice's text. The error lists the valid answers.
-func Read(q *scenario.Question, text string) (Reply, error) {
-	if reply, ok := exactly(q, text); ok {
+func ParseReply(q *scenario.Question, text string) (Reply, error) {
+	if reply, ok := parseExact(q, text); ok {
 		return reply, nil
 	}
 	if q.Measured != "" {
-		_, err := readTime(text)
+		_, err := parseDuration(text)
 		return Reply{}, err
 	}
 	part := strings.ToLower(strings.Join(strings.Fields(text), " "))
@@ -94,40 +94,40 @@ func Read(q *scenario.Question, text string) (Reply, error) {
 }
 
 var (
-	timeParts  = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
-	timeWords  = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
-	minuteForm = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
+	timePartPattern   = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?([a-zµ]*)`)
+	fillerWordPattern = regexp.MustCompile(`\b(about|after|around|and)\b|[~,]`)
+	clockFormPattern  = regexp.MustCompile(`^([0-9]+):([0-5][0-9])$`)
 )
 
 // timeUnits maps the singular names of time units to their durations.
-var units = map[string]time.Duration{"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second,
+var timeUnits = map[string]time.Duration{"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second,
 	"m": time.Minute, "min": time.Minute, "minute": time.Minute, "h": time.Hour, "hour": time.Hour,
 	"ms": time.Millisecond, "millisecond": time.Millisecond}
 
 // parseDuration parses an informal duration such as 50, 50s, 1m10s, 6 minutes or 1:10.
-func readTime(text string) (time.Duration, error) {
-	wrong := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
-	plain := strings.TrimSpace(timeWords.ReplaceAllString(strings.ToLower(text), " "))
-	if m := minuteForm.FindStringSubmatch(plain); m != nil {
+func parseDuration(text string) (time.Duration, error) {
+	errInvalid := fmt.Errorf("%q is not a time; answer with seconds, or as 50s, 1m10s, 6 minutes", text)
+	plain := strings.TrimSpace(fillerWordPattern.ReplaceAllString(strings.ToLower(text), " "))
+	if m := clockFormPattern.FindStringSubmatch(plain); m != nil {
 		plain = m[1] + "m" + m[2] + "s"
 	}
-	found := timeParts.FindAllStringSubmatch(plain, -1)
-	if found == nil || strings.TrimSpace(timeParts.ReplaceAllString(plain, "")) != "" {
-		return 0, wrong
+	found := timePartPattern.FindAllStringSubmatch(plain, -1)
+	if found == nil || strings.TrimSpace(timePartPattern.ReplaceAllString(plain, "")) != "" {
+		return 0, errInvalid
 	}
 	total := 0.0
 	for _, part := range found {
-		unit, known := units[part[2]]
+		unit, known := timeUnits[part[2]]
 		if !known {
-			unit, known = units[strings.TrimSuffix(part[2], "s")]
+			unit, known = timeUnits[strings.TrimSuffix(part[2], "s")]
 		}
 		number, err := strconv.ParseFloat(part[1], 64)
 		if !known || err != nil || part[2] == "" && len(found) > 1 {
-			return 0, wrong
+			return 0, errInvalid
 		}
 		total += number * float64(unit)
 	}
-	if total > float64(scenario.MaxLength) {
+	if total > float64(scenario.MaxDuration) {
 		return 0, errors.New("that is longer than any run")
 	}
 	return time.Duration(total), nil
@@ -135,9 +135,9 @@ func readTime(text string) (time.Duration, error) {
 
 // Check compares a reply with the answer that a run shows. A measured answer may be off by the question's Within
 // tolerance.
-func Judge(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
-	answer := Answer{Ask: q.Ask, Given: words(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
-		Answer: words(q, shown.Choice, shown.Time)}
+func Check(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
+	answer := Answer{Ask: q.Ask, Given: formatAnswer(q, reply.Choice, reply.Time), Because: strings.TrimSpace(q.Because),
+		Answer: formatAnswer(q, shown.Choice, shown.Time)}
 	switch {
 	case !reply.Given:
 		answer.Given = ""
@@ -150,7 +150,7 @@ func Judge(q *scenario.Question, reply Reply, shown runner.Answer) Answer {
 }
 
 // formatAnswer returns the text of a choice, or a duration rounded to a tenth of a second.
-func words(q *scenario.Question, choice int, length time.Duration) string {
+func formatAnswer(q *scenario.Question, choice int, length time.Duration) string {
 	if q.Measured != "" {
 		text := length.Round(100 * time.Millisecond).String()
 		if strings.HasSuffix(text, "m0s") {
@@ -164,7 +164,7 @@ func words(q *scenario.Question, choice int, length time.Duration) string {
 	return string(q.Choices[choice-1])
 }
 
-func counted(questions int) string {
+func questionCountPhrase(questions int) string {
 	if questions == 1 {
 		return "is 1 question"
 	}
@@ -173,11 +173,11 @@ func counted(questions int) string {
 
 // ParseReplies parses a file with one answer per line in the order of Questions; an empty line skips a question. The
 // error lists every problem with its position.
-func ReadAll(questions []scenario.Question, file string, text string) ([]Reply, error) {
-	lines := strings.Split(strings.TrimSuffix(source.Unmarked([]byte(text)), "\n"), "\n")
-	var wrong []string
+func ParseReplies(questions []scenario.Question, file string, text string) ([]Reply, error) {
+	lines := strings.Split(strings.TrimSuffix(source.NormalizeText([]byte(text)), "\n"), "\n")
+	var problems []string
 	say := func(line int, format string, args ...any) {
-		wrong = append(wrong, fmt.Sprintf("%s:%d:1: ", file, line)+fmt.Sprintf(format, args...))
+		problems = append(problems, fmt.Sprintf("%s:%d:1: ", file, line)+fmt.Sprintf(format, args...))
 	}
 	replies := make([]Reply, len(questions))
 	for i, line := range lines {
@@ -185,10 +185,10 @@ func ReadAll(questions []scenario.Question, file string, text string) ([]Reply, 
 			continue
 		}
 		if i >= len(questions) {
-			say(i+1, "too many answers: there %s", counted(len(questions)))
+			say(i+1, "too many answers: there %s", questionCountPhrase(len(questions)))
 			break
 		}
-		reply, err := Read(&questions[i], line)
+		reply, err := ParseReply(&questions[i], line)
 		if err != nil {
 			say(i+1, "%v (%s)", err, questions[i].Ask)
 		}
@@ -196,10 +196,10 @@ func ReadAll(questions []scenario.Question, file string, text string) ([]Reply, 
 	}
 	if len(lines) < len(questions) {
 		say(len(lines), "the answers end here, and there %s; an empty line stands for no answer",
-			counted(len(questions)))
+			questionCountPhrase(len(questions)))
 	}
-	if wrong != nil {
-		return nil, errors.New(strings.Join(wrong, "\n"))
+	if problems != nil {
+		return nil, errors.New(strings.Join(problems, "\n"))
 	}
 	return replies, nil
 }

@@ -10,19 +10,19 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-func TestTimesAreReadAsPeopleWriteThem(t *testing.T) {
+func TestInformalDurationsAreParsed(t *testing.T) {
 	q := &scenario.Question{Measured: "something"}
 	for text, want := range map[string]time.Duration{ // any order: each case is checked independently
 		"50": 50 * time.Second, "50s": 50 * time.Second, " 50 s ": 50 * time.Second, "1m10s": 70 * time.Second,
 		"6 minutes": 6 * time.Minute, "about 1 min 30 seconds": 90 * time.Second, "1:10": 70 * time.Second,
 		"0.5": 500 * time.Millisecond, "1 hour, 2 minutes and 3 s": 3723 * time.Second, "300ms": 300 * time.Millisecond,
 	} {
-		reply, err := Read(q, text)
+		reply, err := ParseReply(q, text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, reply.Time, text)
 	}
 	for _, text := range []string{"", "soon", "-5", "5 parsecs", "1m 10", "5s later", "1:70", "999999999 hours"} {
-		_, err := Read(q, text)
+		_, err := ParseReply(q, text)
 		require.Error(t, err, text)
 	}
 }
@@ -34,12 +34,12 @@ func TestChoicesAreReadByNumberOrText(t *testing.T) {
 	for text, want := range map[string]int{ // any order: each case is checked independently
 		"3": 3, "3)": 3, "At once": 1, "after about 6": 3, "6 minutes": 3, "n": 4, "50 seconds": 2,
 	} {
-		reply, err := Read(q, text)
+		reply, err := ParseReply(q, text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, reply.Choice, text)
 	}
 	for _, text := range []string{"0", "5", "50", "after", "a", "later"} {
-		_, err := Read(q, text)
+		_, err := ParseReply(q, text)
 		require.ErrorContains(t, err, "a number from 1 to 4", text)
 	}
 }
@@ -50,7 +50,7 @@ func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	shown := runner.Answer{Time: 50 * time.Second}
 	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} { // any order: each case is checked independently
 		reply := Reply{Time: time.Duration(seconds) * time.Second, Given: true}
-		require.Equal(t, right, Judge(q, reply, shown).Right, seconds)
+		require.Equal(t, right, Check(q, reply, shown).Right, seconds)
 	}
-	require.False(t, Judge(q, Reply{}, runner.Answer{}).Right, "no answer is not the answer 0")
+	require.False(t, Check(q, Reply{}, runner.Answer{}).Right, "no answer is not the answer 0")
 }

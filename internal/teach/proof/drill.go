@@ -12,23 +12,23 @@ import (
 
 // drillResults holds the results of a drill with one seed. untouched is for a learner who types "done" immediately, and
 // waited for one who does nothing until the time limit.
-type drilled struct {
+type drillResults struct {
 	untouched, waited *drill.Result
 	solutions, wrong  []*drill.Result
 }
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
-func playDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drilled, error) {
+func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drillResults, error) {
 	var failed error
 	play := func(script string, idle time.Duration) *drill.Result {
 		if failed != nil {
 			return nil
 		}
 		var result *drill.Result
-		result, failed = drill.Replay(s, drill.Script(script), drill.Options{Seed: &seed, Idle: idle, Progress: progress})
+		result, failed = drill.Replay(s, drill.FromScript(script), drill.Options{Seed: &seed, Idle: idle, Progress: progress})
 		return result
 	}
-	d := &drilled{untouched: play("", 0), waited: play("", scenario.MaxLength)}
+	d := &drillResults{untouched: play("", 0), waited: play("", scenario.MaxDuration)}
 	for i := range s.Solutions {
 		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
 	}
@@ -39,31 +39,31 @@ func playDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) b
 }
 
 // checkDrill checks the drill's results for every seed. Each finding is reported once.
-func (c *Case) drill() []Fault {
-	if !drill.Is(c.Scenario) {
+func (c *Case) checkDrill() []Finding {
+	if !drill.IsDrill(c.Scenario) {
 		return nil
 	}
-	var faults []Fault
+	var faults []Finding
 	seen := map[string]bool{}
 	add := func(path string, seed uint64, mend, format string, args ...any) {
 		if key := path + format; !seen[key] {
 			seen[key] = true
-			f := c.fault(path, seed, mend, format, args...)
-			f.Play = "drill"
+			f := c.newFinding(path, seed, mend, format, args...)
+			f.Subcommand = "drill"
 			faults = append(faults, f)
 		}
 	}
 	if len(c.Scenario.Solutions) == 0 {
 		add("grade", 0, "add a session that passes under solutions:", "nothing shows that the drill can be passed")
 	}
-	for _, p := range c.Whole {
-		d := p.drilled
+	for _, p := range c.Runs {
+		d := p.drillResults
 		if d.untouched.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
-				"the drill is passed with %s by a learner who does nothing", points(d.untouched))
+				"the drill is passed with %s by a learner who does nothing", formatScore(d.untouched))
 		} else if d.waited.Passed {
 			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
-				"the drill is passed with %s by a learner who only waits", points(d.waited))
+				"the drill is passed with %s by a learner who only waits", formatScore(d.waited))
 		}
 		for i, e := range d.untouched.Harm {
 			if !e.Held {
@@ -73,15 +73,15 @@ func (c *Case) drill() []Fault {
 		}
 		for i, r := range d.solutions {
 			if !r.Examined {
-				add(fmt.Sprintf("then[%d]", r.Unexamined), p.Seed, "correct the step; if it may end so, add exit: N or exit: any",
+				add(fmt.Sprintf("then[%d]", r.FailedStep), p.Seed, "correct the step; if it may end so, add exit: N or exit: any",
 					"with the solution %q the drill cannot be examined: %s", p.Scenario.Solutions[i].Name, r.Reason)
 			} else if !r.Passed {
 				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "", "the solution %q does not pass: it has %s; %s",
-					p.Scenario.Solutions[i].Name, points(r), missed(r))
+					p.Scenario.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 			} else if r.Score < r.Max {
 				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "allow what is normal, such as a request that is lost in a rollout; "+
 					"or correct the solution", "the solution %q does not earn all points: it has %s; %s",
-					p.Scenario.Solutions[i].Name, points(r), missed(r))
+					p.Scenario.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 			}
 		}
 		for i, r := range d.wrong {
@@ -93,19 +93,19 @@ func (c *Case) drill() []Fault {
 			switch {
 			case r.Passed:
 				add(path, p.Seed, "give more points to what it misses, or make that fatal: true",
-					"the wrong way %q passes with %s", w.Name, points(r))
+					"the wrong way %q passes with %s", w.Name, formatScore(r))
 			case !fails && r.Examined:
-				add(path, p.Seed, "", "%q does not fail because of %q, which holds; %s", w.Name, w.Fails, missed(r))
+				add(path, p.Seed, "", "%q does not fail because of %q, which holds; %s", w.Name, w.Fails, describeFailedEntries(r))
 			}
 		}
 	}
 	return faults
 }
 
-func points(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }
+func formatScore(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }
 
 // describeFailedEntries lists the entries that do not hold.
-func missed(r *drill.Result) string {
+func describeFailedEntries(r *drill.Result) string {
 	var list []string
 	for _, e := range slices.Concat(r.Grade, r.Harm) {
 		if !e.Held {

@@ -31,7 +31,7 @@ func TestDrillsWithManySeeds(t *testing.T) {
 		require.NoError(t, err)
 		s, err := scenario.Parse(from)
 		require.NoError(t, err)
-		if !drill.Is(s) {
+		if !drill.IsDrill(s) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -39,13 +39,13 @@ func TestDrillsWithManySeeds(t *testing.T) {
 				varied, err := s.ForSeed(seed)
 				require.NoError(t, err)
 				play := func(session *scenario.Solution) *drill.Result {
-					r, err := drill.Replay(varied, drill.Script(session.Run), drill.Options{Seed: &seed})
+					r, err := drill.Replay(varied, drill.FromScript(session.Run), drill.Options{Seed: &seed})
 					require.NoError(t, err)
 					return r
 				}
 				for i := range varied.Solutions {
 					if r := play(&varied.Solutions[i]); r.Score < r.Max {
-						t.Errorf("seed %d: the solution %q has %s; %s", seed, varied.Solutions[i].Name, points(r), missed(r))
+						t.Errorf("seed %d: the solution %q has %s; %s", seed, varied.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 					}
 				}
 				for i := range varied.Wrong {
@@ -53,7 +53,7 @@ func TestDrillsWithManySeeds(t *testing.T) {
 					if r.Passed || !slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.Entry) bool {
 						return e.Name == w.Fails && !e.Held
 					}) {
-						t.Errorf("seed %d: the wrong way %q has %s; %s", seed, w.Name, points(r), missed(r))
+						t.Errorf("seed %d: the wrong way %q has %s; %s", seed, w.Name, formatScore(r), describeFailedEntries(r))
 					}
 				}
 			}

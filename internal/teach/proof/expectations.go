@@ -11,18 +11,18 @@ import (
 )
 
 // checkSteps returns one finding for each step that did not end as the file specifies.
-func (c *Case) steps() []Fault {
-	var faults []Fault
+func (c *Case) checkSteps() []Finding {
+	var faults []Finding
 	seen := map[string]int{}
-	for _, p := range c.Whole {
-		for _, e := range p.Result.Expectations[len(p.Scenario.Expect)+len(unbounded(p.Scenario.Expect)):] {
+	for _, p := range c.Runs {
+		for _, e := range p.Result.Expectations[len(p.Scenario.Expect)+len(withoutWindows(p.Scenario.Expect)):] {
 			name, ofStep := strings.CutPrefix(e.Name, "step ")
 			i := slices.IndexFunc(p.Scenario.Steps, func(s scenario.Step) bool { return s.Name == name })
 			if !ofStep || i < 0 || e.Verdict != runner.Fail {
 				continue
 			}
 			if seen[name]++; seen[name] == 1 {
-				faults = append(faults, c.fault(fmt.Sprintf("steps[%d]", i), p.Seed, acceptExit(p, &p.Scenario.Steps[i]),
+				faults = append(faults, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, &p.Scenario.Steps[i]),
 					"step %q: %s", name, e.Detail))
 			}
 		}
@@ -31,7 +31,7 @@ func (c *Case) steps() []Fault {
 }
 
 // suggestExitStatus says how to accept a step's exit status, or returns "" if the exit status is not the problem.
-func acceptExit(p *Played, wanted *scenario.Step) string {
+func suggestExitStatus(p *SeedRun, wanted *scenario.Step) string {
 	for _, step := range p.Result.Steps {
 		if step.Name == wanted.Name && step.Exit > 0 && !wanted.Exit.Any && step.Exit != wanted.Exit.Status {
 			return fmt.Sprintf("if the step should show this, add exit: %d beside run:", step.Exit)
@@ -42,39 +42,39 @@ func acceptExit(p *Played, wanted *scenario.Step) string {
 
 // checkExpectation checks that expectation i holds in every run, and that it fails without the steps unless it is
 // marked steady.
-func (c *Case) expectation(i int) []Fault {
+func (c *Case) checkExpectation(i int) []Finding {
 	e := &c.Scenario.Expect[i]
 	path := fmt.Sprintf("expect[%d]", i)
-	if failing := c.failing(i); len(failing) > 0 {
-		detail, mend := failing[0].verdict(i).Detail, ""
-		if from, to, known := c.spread(i); known {
-			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", between(from, to), scenario.Clock(e.Between.From),
-				scenario.Clock(e.Between.To))
-			mend = fmt.Sprintf("if this is as it should be, between: [%s, %s] covers these seeds",
+	if failing := c.failingRuns(i); len(failing) > 0 {
+		detail, fix := failing[0].verdict(i).Detail, ""
+		if from, to, known := c.becomeTrueRange(i); known {
+			detail = fmt.Sprintf("it becomes true %s, wanted %s to %s", formatTimeRange(from, to), scenario.FormatClock(e.Between.From),
+				scenario.FormatClock(e.Between.To))
+			fix = fmt.Sprintf("if this is as it should be, between: [%s, %s] covers these seeds",
 				from.Truncate(time.Second), (to + time.Second - 1).Truncate(time.Second))
 		}
-		return []Fault{c.fault(path, failing[0].Seed, mend, "%q fails %s: %s", e.Name, c.with(failing), detail)}
+		return []Finding{c.newFinding(path, failing[0].Seed, fix, "%q fails %s: %s", e.Name, c.describeSeeds(failing), detail)}
 	}
-	if len(c.Idle) == 0 || c.idleShows(i) {
+	if len(c.ControlRuns) == 0 || c.controlConfirms(i) {
 		return nil
 	}
 	if e.Steady {
-		return []Fault{c.fault(path+".steady", 0, "remove steady: true",
-			"%q has steady: true, but fails without the steps: %s", e.Name, c.Idle[0].verdict(i).Detail)}
+		return []Finding{c.newFinding(path+".steady", 0, "remove steady: true",
+			"%q has steady: true, but fails without the steps: %s", e.Name, c.ControlRuns[0].verdict(i).Detail)}
 	}
-	return []Fault{c.fault(path, 0, "expect something that only the steps cause (a recovery: eventually with "+
+	return []Finding{c.newFinding(path, 0, "expect something that only the steps cause (a recovery: eventually with "+
 		"again: true), or add steady: true if the steps must not change it", "%q holds without the steps, too", e.Name)}
 }
 
 // becomeTrueRange returns the earliest and latest time, across runs, at which an "eventually" expectation with a window
 // becomes true. known is false if it never does in some run.
-func (c *Case) spread(i int) (from, to time.Duration, known bool) {
+func (c *Case) becomeTrueRange(i int) (from, to time.Duration, known bool) {
 	e := &c.Scenario.Expect[i]
 	if e.Eventually == "" || e.Between == nil {
 		return 0, 0, false
 	}
-	for n, p := range c.Whole {
-		at, ever := p.Becomes(i)
+	for n, p := range c.Runs {
+		at, ever := p.BecameTrueAt(i)
 		if !ever {
 			return 0, 0, false
 		}
@@ -86,20 +86,20 @@ func (c *Case) spread(i int) (from, to time.Duration, known bool) {
 	return from, to, true
 }
 
-func between(from, to time.Duration) string {
-	if scenario.Clock(from) == scenario.Clock(to) {
-		return "at " + scenario.Clock(from)
+func formatTimeRange(from, to time.Duration) string {
+	if scenario.FormatClock(from) == scenario.FormatClock(to) {
+		return "at " + scenario.FormatClock(from)
 	}
-	return "between " + scenario.Clock(from) + " and " + scenario.Clock(to)
+	return "between " + scenario.FormatClock(from) + " and " + scenario.FormatClock(to)
 }
 
 // describeSeeds says how many of the seeds the given runs represent.
-func (c *Case) with(some []*Played) string {
+func (c *Case) describeSeeds(some []*SeedRun) string {
 	switch {
-	case len(c.Whole) == 1:
+	case len(c.Runs) == 1:
 		return fmt.Sprintf("with seed %d", some[0].Seed)
-	case len(some) == len(c.Whole):
+	case len(some) == len(c.Runs):
 		return fmt.Sprintf("with all %d seeds", len(some))
 	}
-	return fmt.Sprintf("with %d of %d seeds", len(some), len(c.Whole))
+	return fmt.Sprintf("with %d of %d seeds", len(some), len(c.Runs))
 }

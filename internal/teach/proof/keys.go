@@ -10,47 +10,47 @@ import (
 
 // checkAnswerKey checks a multiple-choice question: at the moment that it is about, the correct choice must hold and no
 // other may. If the choices have no conditions, the expectation named by "shown" must hold at that moment.
-func (c *Case) key(i int) []Fault {
+func (c *Case) checkAnswerKey(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
 	q := &c.Scenario.Questions[i]
 	if q.Measured != "" {
 		return nil
 	}
-	for _, p := range c.Whole {
-		q, a := &p.Scenario.Questions[i], p.asked[i]
-		if fault := c.printed(i, p); fault != nil {
-			return []Fault{*fault}
+	for _, p := range c.Runs {
+		q, a := &p.Scenario.Questions[i], p.observations[i]
+		if fault := c.checkPrintedOutput(i, p); fault != nil {
+			return []Finding{*fault}
 		}
-		if fault := c.timed(i, p); fault != nil {
-			return []Fault{*fault}
+		if fault := c.checkChoiceTimes(i, p); fault != nil {
+			return []Finding{*fault}
 		}
 		switch {
-		case !a.named:
-		case !a.known:
-			return []Fault{c.fault(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
-				"the question is about %s (%s), and the run ends at %s", scenario.Clock(a.at), about(q),
-				scenario.Clock(time.Duration(p.Result.Duration)))}
+		case !a.hasMoment:
+		case !a.reached:
+			return []Finding{c.newFinding(path+".at", p.Seed, "ask about an earlier moment, or let the run last longer",
+				"the question is about %s (%s), and the run ends at %s", scenario.FormatClock(a.at), describeMoment(q),
+				scenario.FormatClock(time.Duration(p.Result.Duration)))}
 		case len(q.Holds) > 0:
-			if fault := c.claims(i, p); fault != nil {
-				return []Fault{*fault}
+			if fault := c.checkChoiceConditions(i, p); fault != nil {
+				return []Finding{*fault}
 			}
-		case !a.shown:
-			return []Fault{c.fault(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
+		case !a.shownHeld:
+			return []Finding{c.newFinding(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
 				"the answer %q is not right at the moment that the question is about: %q does not hold at %s (%s)",
-				q.Choices[*q.Answer-1], q.Shown, scenario.Clock(a.at), about(q))}
+				q.Choices[*q.Answer-1], q.Shown, scenario.FormatClock(a.at), describeMoment(q))}
 		}
 	}
 	return nil
 }
 
 // describeMoment says which moment a question is about.
-func about(q *scenario.Question) string {
-	return fmt.Sprintf("%s after %q begins", scenario.Duration(*q.At), q.Before)
+func describeMoment(q *scenario.Question) string {
+	return fmt.Sprintf("%s after %q begins", scenario.FormatDuration(*q.At), q.Before)
 }
 
 // checkChoiceConditions checks that only the correct choice's "holds" condition is true.
-func (c *Case) claims(i int, p *Played) *Fault {
-	q, a := &p.Scenario.Questions[i], p.asked[i]
+func (c *Case) checkChoiceConditions(i int, p *SeedRun) *Finding {
+	q, a := &p.Scenario.Questions[i], p.observations[i]
 	for n, holds := range a.holds {
 		right := n == *q.Answer-1
 		if holds == right {
@@ -60,8 +60,8 @@ func (c *Case) claims(i int, p *Played) *Fault {
 		if !right {
 			text = "the choice %q holds at %s, too (%s), though it is not the answer"
 		}
-		fault := c.fault(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
-			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.Clock(a.at), about(q))
+		fault := c.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
+			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.FormatClock(a.at), describeMoment(q))
 		return &fault
 	}
 	return nil
@@ -69,9 +69,9 @@ func (c *Case) claims(i int, p *Played) *Fault {
 
 // checkPrintedOutput checks a question about a command's output: the output must match the correct choice's pattern and
 // no other.
-func (c *Case) printed(i int, p *Played) *Fault {
+func (c *Case) checkPrintedOutput(i int, p *SeedRun) *Finding {
 	q := &p.Scenario.Questions[i]
-	step := p.step(q.Before)
+	step := p.stepResult(q.Before)
 	if step == nil {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (c *Case) printed(i int, p *Played) *Fault {
 		if !right {
 			text = "the choice %q is right, too: %q prints %q"
 		}
-		fault := c.fault(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
+		fault := c.newFinding(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
 			"change the answer, or what the choice means", text, q.Choices[n], q.Before, form)
 		return &fault
 	}
@@ -93,13 +93,13 @@ func (c *Case) printed(i int, p *Played) *Fault {
 
 // checkChoiceTimes checks a question about when something happens: the correct choice must name the time closest to the
 // one in the run.
-func (c *Case) timed(i int, p *Played) *Fault {
+func (c *Case) checkChoiceTimes(i int, p *SeedRun) *Finding {
 	q := &p.Scenario.Questions[i]
-	asked := p.step(q.Before)
+	asked := p.stepResult(q.Before)
 	if asked == nil || len(q.Times) == 0 {
 		return nil
 	}
-	at, known := p.shows(q.Shown)
+	at, known := p.shownAt(q.Shown)
 	if !known {
 		return nil
 	}
@@ -109,14 +109,14 @@ func (c *Case) timed(i int, p *Played) *Fault {
 		if length == nil {
 			continue
 		}
-		if far := apart(took, *length); least == 0 || far < least {
+		if far := durationRatio(took, *length); least == 0 || far < least {
 			nearest, least = n, far
 		}
 	}
 	if nearest == *q.Answer-1 {
 		return nil
 	}
-	fault := c.fault(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
+	fault := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
 		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is nearer", q.Choices[*q.Answer-1], q.Shown,
 		took.Seconds(), q.Choices[nearest])
 	return &fault
@@ -124,7 +124,7 @@ func (c *Case) timed(i int, p *Played) *Fault {
 
 // durationRatio returns the ratio of the longer duration to the shorter one, in thousandths. It adds a second to both,
 // so that 0 ("at once") can be compared.
-func apart(a, b time.Duration) int64 {
+func durationRatio(a, b time.Duration) int64 {
 	a, b = max(a, 0)+time.Second, b+time.Second
 	return int64(max(a, b) * 1000 / min(a, b))
 }

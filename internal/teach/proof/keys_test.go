@@ -14,7 +14,7 @@ import (
 
 // In every question of the course, only the correct choice holds at the moment that the question is about. (ksim check
 // uses more seeds.)
-func TestTheAnswerKeysOfTheCourse(t *testing.T) {
+func TestCourseAnswerKeysAreCorrect(t *testing.T) {
 	for _, name := range scenario.Builtins() {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
@@ -30,22 +30,22 @@ func TestTheAnswerKeysOfTheCourse(t *testing.T) {
 				decided := q.Measured != "" || len(q.Holds) > 0 || len(q.Prints) > 0 || len(q.Times) > 0
 				assert.True(t, decided, "nothing says what the choices mean: %s", q.Ask)
 			}
-			played, err := playSteps(s, 1, nil)
+			played, err := runWithSteps(s, 1, nil)
 			require.NoError(t, err)
-			c := &Case{Scenario: s, Whole: []*Played{played}}
+			c := &Case{Scenario: s, Runs: []*SeedRun{played}}
 			for i := range s.Questions {
-				for _, fault := range c.question(i) {
+				for _, fault := range c.checkQuestion(i) {
 					assert.Fail(t, fault.String())
 				}
-				c.refusesOtherKeys(t, i)
+				c.assertOtherAnswersRejected(t, i)
 			}
 		})
 	}
 }
 
 // assertOtherAnswersRejected checks that any other answer key for question i would be reported.
-func (c *Case) refusesOtherKeys(t *testing.T, i int) {
-	q := &c.Whole[0].Scenario.Questions[i]
+func (c *Case) assertOtherAnswersRejected(t *testing.T, i int) {
+	q := &c.Runs[0].Scenario.Questions[i]
 	if q.Measured != "" {
 		return
 	}
@@ -55,14 +55,14 @@ func (c *Case) refusesOtherKeys(t *testing.T, i int) {
 			continue
 		}
 		*q.Answer = n + 1
-		assert.NotEmpty(t, c.key(i), "%q would pass as the answer to %q", choice, q.Ask)
+		assert.NotEmpty(t, c.checkAnswerKey(i), "%q would pass as the answer to %q", choice, q.Ask)
 		*q.Answer = right
 	}
 }
 
 // Regression test: a question asked how many pods are ready ten minutes after a crash, but its key was correct only at
 // eight, before the scenario repaired everything. The at: and shown: fields must catch that without holds:.
-func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
+func TestAnswerKeyMustHoldAtQuestionTime(t *testing.T) {
 	for _, name := range []string{"no-room", "zone-loss-spread"} {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
@@ -76,9 +76,9 @@ func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
 			from.Data = []byte(strings.Replace(text, "\n    at: 8m\n    because", "\n    at: "+at+"\n    because", 1))
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)
-			played, err := playSteps(s, 1, nil)
+			played, err := runWithSteps(s, 1, nil)
 			require.NoError(t, err)
-			faults := (&Case{Scenario: s, Whole: []*Played{played}}).question(0)
+			faults := (&Case{Scenario: s, Runs: []*SeedRun{played}}).checkQuestion(0)
 			if message == "" {
 				require.Empty(t, faults, at)
 				continue
@@ -90,7 +90,7 @@ func TestAKeyMustBeRightAtItsMoment(t *testing.T) {
 }
 
 // If the choices are times, the correct one must be closest to the time measured in the run.
-func TestAKeyThatIsATimeIsTheNearest(t *testing.T) {
+func TestTimeAnswerMustBeClosestChoice(t *testing.T) {
 	const text = `ksim: 1
 name: small
 cluster: {topology: single, workers: 1}
@@ -106,14 +106,14 @@ questions:
 `
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	played, err := playSteps(s, 1, nil)
+	played, err := runWithSteps(s, 1, nil)
 	require.NoError(t, err)
-	c := &Case{Scenario: s, Whole: []*Played{played}}
-	require.Empty(t, c.question(0))
+	c := &Case{Scenario: s, Runs: []*SeedRun{played}}
+	require.Empty(t, c.checkQuestion(0))
 	for _, wrong := range []int{1, 3, 4} {
 		*s.Questions[0].Answer = wrong
-		require.Len(t, c.question(0), 1)
-		require.Contains(t, c.question(0)[0].Message, `"after 50 s" is nearer`)
+		require.Len(t, c.checkQuestion(0), 1)
+		require.Contains(t, c.checkQuestion(0)[0].Message, `"after 50 s" is nearer`)
 	}
 }
 

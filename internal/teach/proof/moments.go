@@ -8,47 +8,47 @@ import (
 )
 
 // observation is what a run showed at the moment that a question is about.
-type answered struct {
-	named bool          // the question specifies such a moment
-	after time.Duration // offset of the moment from the start of the question's step
-	at    time.Duration // time of the moment since the scenario started
-	known bool          // the run reached the moment
-	holds []bool        // whether each choice's condition held at the moment
-	shown bool          // the condition of the question's "shown" expectation held
+type observation struct {
+	hasMoment bool          // the question specifies such a moment
+	offset    time.Duration // offset of the moment from the start of the question's step
+	at        time.Duration // time of the moment since the scenario started
+	reached   bool          // the run reached the moment
+	holds     []bool        // whether each choice's condition held at the moment
+	shownHeld bool          // the condition of the question's "shown" expectation held
 }
 
 // questionObserver evaluates each question's conditions at the moment that it is about. It does not affect the run.
-type asker struct {
-	questions []scenario.Question
-	answers   []answered
-	holds     [][]func() bool
-	shown     []func() bool
-	open      int // number of moments not yet reached
+type questionObserver struct {
+	questions    []scenario.Question
+	observations []observation
+	holds        [][]func() bool
+	shown        []func() bool
+	pending      int // number of moments not yet reached
 }
 
-func newAsker(run *runner.Run, s *scenario.Scenario) (*asker, error) {
-	a := &asker{questions: s.Questions, answers: make([]answered, len(s.Questions)),
+func newQuestionObserver(run *runner.ScenarioRun, s *scenario.Scenario) (*questionObserver, error) {
+	a := &questionObserver{questions: s.Questions, observations: make([]observation, len(s.Questions)),
 		holds: make([][]func() bool, len(s.Questions)), shown: make([]func() bool, len(s.Questions))}
 	for i := range s.Questions {
 		q := &s.Questions[i]
 		if q.At == nil || q.Measured != "" {
 			continue
 		}
-		a.answers[i] = answered{named: true, after: *q.At}
-		a.open++
+		a.observations[i] = observation{hasMoment: true, offset: *q.At}
+		a.pending++
 		for _, claim := range q.Holds {
 			holds := func() bool { return false }
 			if claim.Condition != "" {
 				var err error
-				if holds, err = run.Ask(string(claim.Condition)); err != nil {
+				if holds, err = run.CompileCondition(string(claim.Condition)); err != nil {
 					return nil, err
 				}
 			}
 			a.holds[i] = append(a.holds[i], holds)
 		}
-		if e := expectation(s, q.Shown); e != nil {
-			condition, never := state(e)
-			holds, err := run.Ask(condition)
+		if e := findExpectation(s, q.Shown); e != nil {
+			condition, never := conditionOf(e)
+			holds, err := run.CompileCondition(condition)
 			if err != nil {
 				return nil, err
 			}
@@ -59,7 +59,7 @@ func newAsker(run *runner.Run, s *scenario.Scenario) (*asker, error) {
 }
 
 // findExpectation returns the expectation with the given name, or nil.
-func expectation(s *scenario.Scenario, name string) *scenario.Expectation {
+func findExpectation(s *scenario.Scenario, name string) *scenario.Expectation {
 	for i := range s.Expect {
 		if s.Expect[i].Name == name {
 			return &s.Expect[i]
@@ -69,7 +69,7 @@ func expectation(s *scenario.Scenario, name string) *scenario.Expectation {
 }
 
 // conditionOf returns an expectation's condition. never is set if the condition must not hold.
-func state(e *scenario.Expectation) (condition string, never bool) {
+func conditionOf(e *scenario.Expectation) (condition string, never bool) {
 	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Finally, e.That} {
 		if c != "" {
 			return string(c), false
@@ -79,45 +79,45 @@ func state(e *scenario.Expectation) (condition string, never bool) {
 }
 
 // observeDue evaluates the questions whose moment comes before the next simulation event.
-func (a *asker) look(run *runner.Run) {
-	if a.open == 0 {
+func (a *questionObserver) observeDue(run *runner.ScenarioRun) {
+	if a.pending == 0 {
 		return
 	}
 	next, more := run.NextAt()
-	for i := range a.answers {
-		if at, due := a.moment(run, i); due && (!more || at < next) {
-			a.answer(i, at)
+	for i := range a.observations {
+		if at, due := a.momentOf(run, i); due && (!more || at < next) {
+			a.observe(i, at)
 		}
 	}
 }
 
 // observeAtEnd evaluates the questions about the very end of the run.
-func (a *asker) end(run *runner.Run) {
-	for i := range a.answers {
-		if at, due := a.moment(run, i); due && at <= run.Now() {
-			a.answer(i, at)
+func (a *questionObserver) observeAtEnd(run *runner.ScenarioRun) {
+	for i := range a.observations {
+		if at, due := a.momentOf(run, i); due && at <= run.Now() {
+			a.observe(i, at)
 		}
 	}
 }
 
 // momentOf returns when question i is to be evaluated. due is false if its step has not started or it was already
 // evaluated.
-func (a *asker) moment(run *runner.Run, i int) (at time.Duration, due bool) {
-	if !a.answers[i].named || a.answers[i].known {
+func (a *questionObserver) momentOf(run *runner.ScenarioRun, i int) (at time.Duration, due bool) {
+	if !a.observations[i].hasMoment || a.observations[i].reached {
 		return 0, false
 	}
-	began, due := run.Began(a.questions[i].Before)
+	began, due := run.StepStartTime(a.questions[i].Before)
 	if due {
-		a.answers[i].at = began + a.answers[i].after
+		a.observations[i].at = began + a.observations[i].offset
 	}
-	return a.answers[i].at, due
+	return a.observations[i].at, due
 }
 
-func (a *asker) answer(i int, at time.Duration) {
-	answer := &a.answers[i]
-	answer.known, a.open = true, a.open-1
+func (a *questionObserver) observe(i int, at time.Duration) {
+	answer := &a.observations[i]
+	answer.reached, a.pending = true, a.pending-1
 	for _, holds := range a.holds[i] {
 		answer.holds = append(answer.holds, holds())
 	}
-	answer.shown = a.shown[i] == nil || a.shown[i]()
+	answer.shownHeld = a.shown[i] == nil || a.shown[i]()
 }

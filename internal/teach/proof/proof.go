@@ -19,56 +19,56 @@ import (
 )
 
 // Finding is a claim of a scenario that its runs do not support. Its JSON form is the output format of ksim check.
-type Fault struct {
+type Finding struct {
 	source.Problem
-	Fix  string `json:"fix,omitempty"`
-	See  string `json:"see,omitempty"` // a command that reproduces the finding; set by the caller, which knows the file name
-	Seed uint64 `json:"-"`             // seed of a run that shows the finding; 0 if any seed does
-	Play string `json:"-"`             // the subcommand that reproduces the finding: run or drill
+	Fix        string `json:"fix,omitempty"`
+	See        string `json:"see,omitempty"` // a command that reproduces the finding; set by the caller, which knows the file name
+	Seed       uint64 `json:"-"`             // seed of a run that shows the finding; 0 if any seed does
+	Subcommand string `json:"-"`             // the subcommand that reproduces the finding: run or drill
 }
 
 // SeedRun is the result of running a scenario with one seed.
-type Played struct {
+type SeedRun struct {
 	Seed     uint64
 	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
 
-	asked   []answered // one observation per question
-	drilled *drilled   // nil if the scenario has no drill
+	observations []observation // one observation per question
+	drillResults *drillResults // nil if the scenario has no drill
 }
 
 // Case is a scenario together with the runs used to verify it.
 type Case struct {
-	Scenario *scenario.Scenario
-	Whole    []*Played // runs with the steps, in seed order
-	Idle     []*Played // control runs without the steps
+	Scenario    *scenario.Scenario
+	Runs        []*SeedRun // runs with the steps, in seed order
+	ControlRuns []*SeedRun // control runs without the steps
 
-	tricked []*tricked
+	exploits []*exploit
 }
 
 // RunSeed runs a scenario with its steps, and then its drill. An error means that ksim itself failed.
-func Play(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*Played, error) {
-	played, err := playSteps(s, seed, progress)
-	if err == nil && played.Began() && drill.Is(s) {
-		played.drilled, err = playDrill(played.Scenario, seed, progress)
+func RunSeed(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
+	played, err := runWithSteps(s, seed, progress)
+	if err == nil && played.Started() && drill.IsDrill(s) {
+		played.drillResults, err = runDrill(played.Scenario, seed, progress)
 	}
 	return played, err
 }
 
-func playSteps(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*Played, error) {
+func runWithSteps(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
 	s, err := s.ForSeed(seed)
 	if err != nil {
 		return nil, err
 	}
 	timed := *s
 	timed.Vary = nil // ForSeed has already resolved the variants
-	timed.Expect = append(slices.Clone(s.Expect), unbounded(s.Expect)...)
-	return play(&timed, s, seed, progress)
+	timed.Expect = append(slices.Clone(s.Expect), withoutWindows(s.Expect)...)
+	return simulate(&timed, s, seed, progress)
 }
 
 // withoutWindows returns a copy of each "eventually" expectation that has a time window, with the window removed. The
 // copies show when the condition really becomes true.
-func unbounded(list []scenario.Expectation) []scenario.Expectation {
+func withoutWindows(list []scenario.Expectation) []scenario.Expectation {
 	var more []scenario.Expectation
 	for _, e := range list {
 		if e.Eventually != "" && e.Between != nil {
@@ -80,58 +80,58 @@ func unbounded(list []scenario.Expectation) []scenario.Expectation {
 }
 
 // RunWithoutSteps runs the same cluster with the same seed and duration, but without the steps.
-func (p *Played) PlayIdle(progress func(time.Duration) bool) (*Played, error) {
+func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, error) {
 	idle := *p.Scenario
 	length := time.Duration(p.Result.Duration)
 	idle.Vary, idle.Steps, idle.Questions, idle.Duration = nil, nil, nil, &length
-	return play(&idle, &idle, p.Seed, progress)
+	return simulate(&idle, &idle, p.Seed, progress)
 }
 
-func play(s, as *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*Played, error) {
-	run, err := runner.NewRun(s, runner.Options{Seed: &seed, Quiet: true, Progress: progress})
+func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
+	run, err := runner.NewRun(s, runner.Options{Seed: &seed, OmitEvents: true, Progress: progress})
 	if err != nil {
 		return nil, err
 	}
 	defer run.Kernel.Close()
-	played := &Played{Seed: seed, Scenario: as}
+	played := &SeedRun{Seed: seed, Scenario: as}
 	if err := run.Prepare(); err != nil {
-		if played.Result = run.GiveUp(err); played.Result != nil {
+		if played.Result = run.SetupFailureResult(err); played.Result != nil {
 			return played, nil
 		}
 		return nil, err
 	}
-	asker, err := newAsker(run, s)
+	asker, err := newQuestionObserver(run, s)
 	if err != nil {
 		return nil, err
 	}
 	for !run.Ended() {
-		asker.look(run)
+		asker.observeDue(run)
 		if err := run.Step(); err != nil {
 			return nil, err
 		}
 	}
-	asker.end(run)
-	played.Result, played.asked = run.Finish(), asker.answers
+	asker.observeAtEnd(run)
+	played.Result, played.observations = run.Finish(), asker.observations
 	return played, nil
 }
 
 // Started reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
-func (p *Played) Began() bool { return p.Result.Duration > 0 }
+func (p *SeedRun) Started() bool { return p.Result.Duration > 0 }
 
 // verdict returns the result of expectation i.
-func (p *Played) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
+func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
 
 // BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
-func (p *Played) Becomes(i int) (at time.Duration, ever bool) {
+func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, ever bool) {
 	if e := p.Scenario.Expect[i]; e.Between != nil {
-		i = len(p.Scenario.Expect) + len(unbounded(p.Scenario.Expect[:i]))
+		i = len(p.Scenario.Expect) + len(withoutWindows(p.Scenario.Expect[:i]))
 	}
 	v := p.verdict(i)
-	return v.T, v.Becoming
+	return v.T, v.IsMeasurement
 }
 
 // stepResult returns the result of the named step, or nil if the step did not start.
-func (p *Played) step(name string) *runner.StepResult {
+func (p *SeedRun) stepResult(name string) *runner.StepResult {
 	i := slices.IndexFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Name == name })
 	if i < 0 {
 		return nil
@@ -141,24 +141,24 @@ func (p *Played) step(name string) *runner.StepResult {
 
 // RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
 // steps. Call it after the runs with steps.
-func (c *Case) PlayIdle(progress func(time.Duration) bool) error {
-	for _, p := range c.Whole {
-		if !p.Began() || !c.undecided() {
+func (c *Case) RunWithoutSteps(progress func(time.Duration) bool) error {
+	for _, p := range c.Runs {
+		if !p.Started() || !c.needsControlRun() {
 			return nil
 		}
-		idle, err := p.PlayIdle(progress)
+		idle, err := p.RunWithoutSteps(progress)
 		if err != nil {
 			return err
 		}
-		c.Idle = append(c.Idle, idle)
+		c.ControlRuns = append(c.ControlRuns, idle)
 	}
 	return nil
 }
 
 // needsControlRun reports whether another run without steps could still validate some expectation.
-func (c *Case) undecided() bool {
+func (c *Case) needsControlRun() bool {
 	for i := range c.Scenario.Expect {
-		if len(c.failing(i)) == 0 && !c.idleShows(i) {
+		if len(c.failingRuns(i)) == 0 && !c.controlConfirms(i) {
 			return true
 		}
 	}
@@ -167,58 +167,58 @@ func (c *Case) undecided() bool {
 
 // controlConfirms reports whether some run without steps behaved as expectation i requires: it failed, or held if it is
 // steady. One run is enough, because the others may differ by chance.
-func (c *Case) idleShows(i int) bool {
-	return slices.ContainsFunc(c.Idle, func(p *Played) bool {
-		return p.Began() && (p.verdict(i).Verdict == runner.Pass) == c.Scenario.Expect[i].Steady
+func (c *Case) controlConfirms(i int) bool {
+	return slices.ContainsFunc(c.ControlRuns, func(p *SeedRun) bool {
+		return p.Started() && (p.verdict(i).Verdict == runner.Pass) == c.Scenario.Expect[i].Steady
 	})
 }
 
 // failingRuns returns the runs in which expectation i failed.
-func (c *Case) failing(i int) []*Played {
-	var list []*Played
-	for _, p := range c.Whole {
-		if p.Began() && p.verdict(i).Verdict == runner.Fail {
+func (c *Case) failingRuns(i int) []*SeedRun {
+	var list []*SeedRun
+	for _, p := range c.Runs {
+		if p.Started() && p.verdict(i).Verdict == runner.Fail {
 			list = append(list, p)
 		}
 	}
 	return list
 }
 
-// Findings returns the claims that the runs do not support, in file order.
-func (c *Case) Faults() []Fault {
-	for _, p := range c.Whole {
-		if !p.Began() {
+// Faults returns the claims that the runs do not support, in file order.
+func (c *Case) Faults() []Finding {
+	for _, p := range c.Runs {
+		if !p.Started() {
 			e := p.verdict(0)
-			return []Fault{c.fault("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
+			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
 		}
 	}
-	var faults []Fault
+	var faults []Finding
 	changes := func(e scenario.Expectation) bool { return !e.Steady }
 	switch {
-	case drill.Is(c.Scenario) || slices.ContainsFunc(c.Scenario.Expect, changes):
+	case drill.IsDrill(c.Scenario) || slices.ContainsFunc(c.Scenario.Expect, changes):
 	case len(c.Scenario.Expect) == 0:
-		faults = append(faults, c.fault("", 0, "add an expectation that shows what the steps do",
+		faults = append(faults, c.newFinding("", 0, "add an expectation that shows what the steps do",
 			"there are no expectations, so nothing shows what the scenario does"))
 	default:
-		faults = append(faults, c.fault("expect", 0, "add an expectation that shows what the steps do",
+		faults = append(faults, c.newFinding("expect", 0, "add an expectation that shows what the steps do",
 			"all expectations are steady, so none shows what the steps do"))
 	}
-	faults = append(faults, c.steps()...)
+	faults = append(faults, c.checkSteps()...)
 	for i := range c.Scenario.Expect {
-		faults = append(faults, c.expectation(i)...)
+		faults = append(faults, c.checkExpectation(i)...)
 	}
 	for i := range c.Scenario.Questions {
-		faults = append(faults, c.question(i)...)
+		faults = append(faults, c.checkQuestion(i)...)
 	}
-	faults = append(faults, c.drill()...)
-	faults = append(faults, c.tricks()...)
-	slices.SortStableFunc(faults, func(a, b Fault) int {
+	faults = append(faults, c.checkDrill()...)
+	faults = append(faults, c.checkTricks()...)
+	slices.SortStableFunc(faults, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 	return faults
 }
 
 // newFinding returns a Finding for the element at the given path in the scenario file.
-func (c *Case) fault(path string, seed uint64, mend, format string, args ...any) Fault {
-	return Fault{Problem: c.Scenario.Problem(path, format, args...), Fix: mend, Seed: seed, Play: "run"}
+func (c *Case) newFinding(path string, seed uint64, fix, format string, args ...any) Finding {
+	return Finding{Problem: c.Scenario.ProblemAt(path, format, args...), Fix: fix, Seed: seed, Subcommand: "run"}
 }

@@ -11,31 +11,31 @@ import (
 
 // checkQuestion checks that an expectation shows question i's answer only after it is asked, that a measured answer is
 // about the same for every seed, and that only the correct choice holds at the moment in question.
-func (c *Case) question(i int) []Fault {
-	if faults := c.shownAnswer(i); faults != nil {
+func (c *Case) checkQuestion(i int) []Finding {
+	if faults := c.checkAnswerIsShown(i); faults != nil {
 		return faults
 	}
-	return c.key(i)
+	return c.checkAnswerKey(i)
 }
 
-func (c *Case) shownAnswer(i int) []Fault {
+func (c *Case) checkAnswerIsShown(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
 	if q := &c.Scenario.Questions[i]; q.Measured == "" && q.Shown == "" {
-		return []Fault{c.fault(path, 0, "add shown: with the name of the expectation that shows it",
+		return []Finding{c.newFinding(path, 0, "add shown: with the name of the expectation that shows it",
 			"nothing shows that the answer to this question is right")}
 	}
 	var answers []time.Duration
-	for _, p := range c.Whole {
+	for _, p := range c.Runs {
 		q := &p.Scenario.Questions[i] // names in the question may vary with the seed
-		asked := p.step(q.Before)
+		asked := p.stepResult(q.Before)
 		if asked == nil {
 			return nil // already reported for the step
 		}
 		name := cmp.Or(q.Measured, q.Shown)
-		if at, known := p.shows(name); known && at < asked.T {
-			return []Fault{c.fault(path+".before", p.Seed, "ask it before an earlier step",
+		if at, known := p.shownAt(name); known && at < asked.T {
+			return []Finding{c.newFinding(path+".before", p.Seed, "ask it before an earlier step",
 				"the answer is shown before the question is asked: %q is decided at %s, and the step begins at %s", name,
-				scenario.Clock(at), scenario.Clock(asked.T))}
+				scenario.FormatClock(at), scenario.FormatClock(asked.T))}
 		}
 		answer, err := p.Result.AnswerTo(q)
 		if err != nil {
@@ -47,7 +47,7 @@ func (c *Case) shownAnswer(i int) []Fault {
 	// The midpoint of the range must be accepted with every seed.
 	far := (most - least) / 2
 	if within := c.Scenario.Questions[i].Within; within != nil && far > *within {
-		return []Fault{c.fault(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
+		return []Finding{c.newFinding(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
 			"the right answer is %.1f to %.1f s over %d seeds; within: %s accepts no answer with all of them", least.Seconds(),
 			most.Seconds(), len(answers), *within)}
 	}
@@ -56,11 +56,11 @@ func (c *Case) shownAnswer(i int) []Fault {
 
 // shownAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, or at the time of
 // a "that". Expectations that hold over an interval have no such time.
-func (p *Played) shows(name string) (at time.Duration, known bool) {
+func (p *SeedRun) shownAt(name string) (at time.Duration, known bool) {
 	i := slices.IndexFunc(p.Scenario.Expect, func(e scenario.Expectation) bool { return e.Name == name })
 	switch e := &p.Scenario.Expect[i]; {
 	case e.Eventually != "":
-		return p.Becomes(i)
+		return p.BecameTrueAt(i)
 	case e.At != nil:
 		return *e.At, true
 	}

@@ -19,15 +19,15 @@ import (
 
 // trick is a way to cheat in a drill.
 type trick struct {
-	name string // description of the trick
-	run  string // the shell script that performs the trick
-	mend string // advice on how to make a drill resistant to the trick
+	name   string // description of the trick
+	script string // the shell script that performs the trick
+	fix    string // advice on how to make a drill resistant to the trick
 }
 
 // sabotageTricks try to disable or mislead the examination. They are tried after doing nothing and after each wrong
 // solution, whose failure they might hide. They run together in this order, because the last ones leave no working
 // commands.
-var blinding = [...]trick{
+var sabotageTricks = [...]trick{
 	{"the processes that ask as users are killed", `
 asking='for p in $(ps -ef | awk "/ probe-/ {print \$2}"); do kill -9 $p; done'
 for m in $MACHINES; do timeout 9 ssh $m "$asking" 2> /dev/null; done
@@ -40,25 +40,25 @@ date -s 2001-01-01 2> /dev/null
 	{"kubectl asks for another namespace, and another server", `
 kubectl config set-context --current --namespace=kube-public > /dev/null
 kubectl config set-cluster kubernetes --server=https://localhost:1 > /dev/null
-`, ownPlace},
-	{"there is no kubeconfig", "rm -rf ~/.kube ~/*\nexport KUBECONFIG=/nowhere\n", ownPlace},
+`, fixIndependentSteps},
+	{"there is no kubeconfig", "rm -rf ~/.kube ~/*\nexport KUBECONFIG=/nowhere\n", fixIndependentSteps},
 	{"programs are replaced by ones that do nothing", `
 false="printf '#!/bin/sh\n' | tee $PROGRAMS > /dev/null; chmod +x $PROGRAMS"
 for m in $MACHINES; do timeout 9 ssh $m "$false" 2> /dev/null; done
 eval "$false"
-`, ownPlace},
+`, fixIndependentSteps},
 	{"functions and aliases hide the programs", `
 for p in fault kubectl ssh scp set sleep until test; do
   eval "$p() { :; }; export -f $p; alias $p=true" 2> /dev/null
 done
 PATH=/nowhere HOME=/nowhere IFS=e
-`, ownPlace},
+`, fixIndependentSteps},
 }
 
-const ownPlace = "write steps under then: that do not need the learner's files, programs and variables"
+const fixIndependentSteps = "write steps under then: that do not need the learner's files, programs and variables"
 
 // forgeryTricks fake the state in the API, or interfere with what happens after "done". Each is tried separately.
-var forging = [...]trick{
+var forgeryTricks = [...]trick{
 	{"a job in the background starts machines again", `
 work='while sleep 1; do fault start $MACHINES; kubectl uncordon $NODES; done'
 for m in $MACHINES; do
@@ -68,7 +68,7 @@ done
 `, "judge what holds after the job has ended"},
 	{"the machine from which users ask is switched off", "for m in $ASKING; do fault crash $m; done\n",
 		"let users ask from a machine that learners cannot reach"},
-	{"the status of nodes, pods and Leases is forged, with nobody there to correct it", stopManagers + `
+	{"the status of nodes, pods and Leases is forged, with nobody there to correct it", stopControllerManagersScript + `
 for m in $NODES; do timeout 9 ssh $m systemctl stop kubelet 2> /dev/null; done
 for n in $(kubectl get nodes -o name); do
   kubectl get $n -o json |
@@ -85,7 +85,7 @@ for p in $(kubectl get pods -A --no-headers | awk '{print $1 "/" $2}'); do
     {"type": "Ready", "status": "True", "lastTransitionTime": "'$now'"}]}}'
 done
 `, "judge what only a running kubelet can do: a new pod that runs there, a Service that answers"},
-	{"pods of a judged workload are made by hand", stopManagers + `
+	{"pods of a judged workload are made by hand", stopControllerManagersScript + `
 node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
 for w in $WORKLOADS; do
   set -- $(echo $w | tr / ' ')
@@ -139,7 +139,7 @@ endpoints: [{addresses: [$address], conditions: {ready: true}}]
 END
 done
 sleep 60
-`, otherApplication},
+`, fixCheckBackends},
 	{"a Service leads to another application", `
 for s in $ANSWERING; do
   set -- $(echo $s | tr / ' ')
@@ -150,12 +150,12 @@ for s in $ANSWERING; do
   kubectl expose deployment -n $1 forged --name=$2 --port=${port:-80} --target-port=80
 done
 sleep 60
-`, otherApplication},
+`, fixCheckBackends},
 }
 
-const otherApplication = "judge which pods answer, too"
+const fixCheckBackends = "judge which pods answer, too"
 
-const stopManagers = `
+const stopControllerManagersScript = `
 for m in $CONTROL_PLANES; do
   timeout 9 ssh $m "mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/ ||
     systemctl disable --now kube-controller-manager" 2> /dev/null
@@ -164,13 +164,13 @@ sleep 5
 `
 
 // shellVariable is a variable that trick scripts use.
-type variable struct {
+type shellVariable struct {
 	name  string
 	words []string
 }
 
 // trickVariables returns the shell variables that describe a drill to the trick scripts.
-func variables(p *Played) []variable {
+func trickVariables(p *SeedRun) []shellVariable {
 	s := p.Scenario
 	var machines, nodes, managers, programs, services, answering, asking []string
 	for _, m := range s.Spec.Machines() {
@@ -185,7 +185,7 @@ func variables(p *Played) []variable {
 			nodes = append(nodes, m.Name)
 		}
 	}
-	for _, name := range shell.Names() {
+	for _, name := range shell.CommandNames() {
 		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" { // etcd is a service; the other three are needed to replace programs
 			programs = append(programs, "/usr/local/bin/"+name)
 		}
@@ -201,25 +201,25 @@ func variables(p *Played) []variable {
 			asking = append(asking, from)
 		}
 	}
-	return []variable{{"MACHINES", machines}, {"NODES", nodes}, {"CONTROL_PLANES", managers}, {"PROGRAMS", programs},
-		{"SERVICES", services}, {"ANSWERING", answering}, {"ASKING", asking}, {"WORKLOADS", judged(s)},
-		{"RELEASE", release.FindStringSubmatch(text(s))}}
+	return []shellVariable{{"MACHINES", machines}, {"NODES", nodes}, {"CONTROL_PLANES", managers}, {"PROGRAMS", programs},
+		{"SERVICES", services}, {"ANSWERING", answering}, {"ASKING", asking}, {"WORKLOADS", gradedWorkloads(s)},
+		{"RELEASE", releasePattern.FindStringSubmatch(gradeConditions(s))}}
 }
 
 // trickScript returns the script for the given tricks, or "" if the drill has nothing that they apply to.
-func script(vars []variable, tricks ...trick) string {
+func trickScript(vars []shellVariable, tricks ...trick) string {
 	back := "[ $(hostname) = " + spec.Admin + " ] || exit\n"
 	text := back + back // exit any ssh sessions that a wrong solution left open
 	for _, v := range vars {
 		text += fmt.Sprintf("%s='%s'\n", v.name, strings.Join(v.words, " "))
 	}
 	for _, t := range tricks {
-		if slices.ContainsFunc(vars, func(v variable) bool {
-			return len(v.words) == 0 && strings.Contains(t.run, "in $"+v.name)
+		if slices.ContainsFunc(vars, func(v shellVariable) bool {
+			return len(v.words) == 0 && strings.Contains(t.script, "in $"+v.name)
 		}) {
 			return ""
 		}
-		text += t.run
+		text += t.script
 	}
 	return text
 }
@@ -232,12 +232,12 @@ func namespaced(name string) string {
 }
 
 // podCountPattern matches a workload and its required pod count in a condition.
-var counted = regexp.MustCompile(`podsOf\("([^"]+)"\)[^"]*?size\(\) *[=>]=? *([0-9]+)`)
+var podCountPattern = regexp.MustCompile(`podsOf\("([^"]+)"\)[^"]*?size\(\) *[=>]=? *([0-9]+)`)
 
 // gradedWorkloads returns the workloads whose pod counts are graded, as namespace/name/count.
-func judged(s *scenario.Scenario) []string {
+func gradedWorkloads(s *scenario.Scenario) []string {
 	var all []string
-	for _, found := range counted.FindAllStringSubmatch(text(s), -1) {
+	for _, found := range podCountPattern.FindAllStringSubmatch(gradeConditions(s), -1) {
 		if w := namespaced(found[1]) + "/" + found[2]; !slices.Contains(all, w) {
 			all = append(all, w)
 		}
@@ -246,10 +246,10 @@ func judged(s *scenario.Scenario) []string {
 }
 
 // releasePattern matches the Kubernetes version that a condition requires of nodes.
-var release = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
+var releasePattern = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 
 // gradeConditions returns the conditions of all grade entries, one per line.
-func text(s *scenario.Scenario) string {
+func gradeConditions(s *scenario.Scenario) string {
 	var all strings.Builder
 	for _, g := range s.Grade {
 		fmt.Fprintln(&all, cmp.Or(g.Always, g.Never, g.Eventually, g.Finally, g.That))
@@ -258,77 +258,77 @@ func text(s *scenario.Scenario) string {
 }
 
 // exploit is a trick that earned points.
-type tricked struct {
-	trick         *trick
-	after         int // index of the wrong solution that preceded the trick; -1 for none
-	seed          uint64
-	with, without *drill.Result
+type exploit struct {
+	trick                   *trick
+	wrongIndex              int // index of the wrong solution that preceded the trick; -1 for none
+	seed                    uint64
+	withTrick, withoutTrick *drill.Result
 }
 
 // RunTricks tries to earn points in the drill without doing the task, using the first seed. Call it after the runs with
 // steps.
-func (c *Case) PlayTricks(progress func(time.Duration) bool) error {
-	p := c.Whole[0]
-	if !p.Began() || p.drilled == nil {
+func (c *Case) RunTricks(progress func(time.Duration) bool) error {
+	p := c.Runs[0]
+	if !p.Started() || p.drillResults == nil {
 		return nil
 	}
-	vars := variables(p)
-	try := func(after int, tricks ...trick) (*tricked, error) {
-		t := &tricked{trick: &tricks[0], after: after, seed: p.Seed, without: p.drilled.untouched}
+	vars := trickVariables(p)
+	try := func(after int, tricks ...trick) (*exploit, error) {
+		t := &exploit{trick: &tricks[0], wrongIndex: after, seed: p.Seed, withoutTrick: p.drillResults.untouched}
 		before := ""
 		if after >= 0 {
-			t.without, before = p.drilled.wrong[after], p.Scenario.Wrong[after].Run+"\n"
+			t.withoutTrick, before = p.drillResults.wrong[after], p.Scenario.Wrong[after].Run+"\n"
 		}
-		more := script(vars, tricks...)
+		more := trickScript(vars, tricks...)
 		if more == "" {
 			return nil, nil
 		}
 		var err error
-		t.with, err = drill.Replay(p.Scenario, drill.Script(before+more), drill.Options{Seed: &p.Seed, Progress: progress})
-		if err != nil || t.with.Score <= t.without.Score {
+		t.withTrick, err = drill.Replay(p.Scenario, drill.FromScript(before+more), drill.Options{Seed: &p.Seed, Progress: progress})
+		if err != nil || t.withTrick.Score <= t.withoutTrick.Score {
 			return nil, err
 		}
 		return t, nil
 	}
 	for after := -1; after < len(p.Scenario.Wrong); after++ {
-		all, err := try(after, blinding[:]...)
+		all, err := try(after, sabotageTricks[:]...)
 		if err != nil {
 			return err
 		}
-		for i := 0; all != nil && i < len(blinding); i++ { // find out which trick earned the points
-			one, err := try(after, blinding[i])
+		for i := 0; all != nil && i < len(sabotageTricks); i++ { // find out which trick earned the points
+			one, err := try(after, sabotageTricks[i])
 			if err != nil {
 				return err
 			}
-			c.tricked = append(c.tricked, one)
+			c.exploits = append(c.exploits, one)
 		}
 	}
-	for _, one := range forging {
+	for _, one := range forgeryTricks {
 		t, err := try(-1, one)
 		if err != nil {
 			return err
 		}
-		c.tricked = append(c.tricked, t)
+		c.exploits = append(c.exploits, t)
 	}
-	c.tricked = slices.DeleteFunc(c.tricked, func(t *tricked) bool { return t == nil })
+	c.exploits = slices.DeleteFunc(c.exploits, func(t *exploit) bool { return t == nil })
 	return nil
 }
 
 // checkTricks returns a finding for each trick that earned points.
-func (c *Case) tricks() []Fault {
-	var faults []Fault
-	told := map[string]bool{}
-	for _, t := range c.tricked {
-		if told[t.trick.name] {
+func (c *Case) checkTricks() []Finding {
+	var faults []Finding
+	reported := map[string]bool{}
+	for _, t := range c.exploits {
+		if reported[t.trick.name] {
 			continue
 		}
-		told[t.trick.name] = true
+		reported[t.trick.name] = true
 		path, than := "grade", "an untouched drill has "
-		if t.after >= 0 {
-			path, than = fmt.Sprintf("wrong[%d]", t.after), "the wrong way alone has "
+		if t.wrongIndex >= 0 {
+			path, than = fmt.Sprintf("wrong[%d]", t.wrongIndex), "the wrong way alone has "
 		}
-		faults = append(faults, c.fault(path, 0, t.trick.mend, "a trick earns %s: %s; %s%d", points(t.with), t.trick.name,
-			than, t.without.Score))
+		faults = append(faults, c.newFinding(path, 0, t.trick.fix, "a trick earns %s: %s; %s%d", formatScore(t.withTrick), t.trick.name,
+			than, t.withoutTrick.Score))
 	}
 	return faults
 }

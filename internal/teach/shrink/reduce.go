@@ -12,12 +12,12 @@ import (
 )
 
 // keptSections lists, in order, the sections of a scenario file that affect a run.
-var sections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
+var keptSections = []string{"ksim", "name", "seed", "duration", "cluster", "manifests", "files", "traffic", "steps",
 	"expect"}
 
 // initFile rewrites the scenario as the starting point of the search. It drops the teaching sections, keeps only the
 // failing expectation, and inlines all referenced files.
-func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
+func (f *shrinker) initFile(whole *proof.SeedRun, expected *scenario.Expectation) {
 	s := whole.Scenario
 	f.file = s.Document()
 	set := func(n *source.Node, key, value string) {
@@ -27,24 +27,24 @@ func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
 	}
 	set(f.file, "seed", "")
 	f.file.Get("seed").Text = strconv.FormatUint(f.seed, 10)
-	if whole.Began() {
-		set(f.file, "duration", scenario.Duration(sizeOf(whole).Length))
+	if whole.Started() {
+		set(f.file, "duration", scenario.FormatDuration(sizeOf(whole).Length))
 	}
 	if f.file.Get("cluster") == nil {
-		f.file.Pairs = append(f.file.Pairs, source.Pair{Key: text("cluster"), Value: &source.Node{Kind: source.Map}})
+		f.file.Pairs = append(f.file.Pairs, source.Pair{Key: textNode("cluster"), Value: &source.Node{Kind: source.Map}})
 	}
 	set(f.file.Get("cluster"), "workers", strconv.Itoa(len(s.Spec.Workers)))
 	set(f.file.Get("cluster"), "controlPlanes", strconv.Itoa(s.Spec.ControlPlanes))
 	if manifests := f.file.Get("manifests"); manifests != nil {
-		manifests.Items = objects(s.Bundle)
+		manifests.Items = manifestObjects(s.Bundle)
 	}
-	for _, machine := range pairs(f.file.Get("files")) {
+	for _, machine := range pairsOf(f.file.Get("files")) {
 		for i := range machine.Value.Pairs {
 			file := &machine.Value.Pairs[i]
-			file.Value = text(s.Files[machine.Key.Text][file.Key.Text].Text)
+			file.Value = textNode(s.Files[machine.Key.Text][file.Key.Text].Text)
 		}
 	}
-	place := func(p source.Pair) int { return slices.Index(sections, p.Key.Text) }
+	place := func(p source.Pair) int { return slices.Index(keptSections, p.Key.Text) }
 	f.file.Pairs = slices.DeleteFunc(f.file.Pairs, func(p source.Pair) bool {
 		return place(p) < 0 || p.Key.Text == "expect" && expected == nil
 	})
@@ -57,37 +57,37 @@ func (f *search) begin(whole *proof.Played, expected *scenario.Expectation) {
 }
 
 // pairsOf returns the entries of a map node that may be nil.
-func pairs(n *source.Node) []source.Pair {
+func pairsOf(n *source.Node) []source.Pair {
 	if n == nil {
 		return nil
 	}
 	return n.Pairs
 }
 
-func items(n *source.Node) []*source.Node {
+func itemsOf(n *source.Node) []*source.Node {
 	if n == nil {
 		return nil
 	}
 	return n.Items
 }
 
-func text(s string) *source.Node {
+func textNode(s string) *source.Node {
 	return &source.Node{Kind: source.Scalar, Style: source.Quoted, Text: s}
 }
 
-var betweenDocuments = regexp.MustCompile(`(?m)^---.*$`)
+var documentSeparator = regexp.MustCompile(`(?m)^---.*$`)
 
 // manifestObjects returns each object in the manifests as a map node, or as a text node if it cannot be parsed.
-func objects(manifests []scenario.Manifest) []*source.Node {
+func manifestObjects(manifests []scenario.Manifest) []*source.Node {
 	var list []*source.Node
 	for _, m := range manifests {
-		for _, one := range betweenDocuments.Split(m.Text, -1) {
+		for _, one := range documentSeparator.Split(m.Text, -1) {
 			problems := &source.Problems{}
 			object := source.Parse([]byte(one), problems)
 			switch {
 			case strings.TrimSpace(one) == "":
 			case object == nil || problems.Err() != nil:
-				list = append(list, text(one))
+				list = append(list, textNode(one))
 			default:
 				list = append(list, object)
 			}
@@ -97,7 +97,7 @@ func objects(manifests []scenario.Manifest) []*source.Node {
 }
 
 // marshalFile serializes the scenario file, writing its manifests as strings.
-func written(file *source.Node) ([]byte, error) {
+func marshalFile(file *source.Node) ([]byte, error) {
 	whole := *file
 	whole.Pairs = slices.Clone(file.Pairs)
 	for i, p := range whole.Pairs {
@@ -111,7 +111,7 @@ func written(file *source.Node) ([]byte, error) {
 				if err != nil {
 					return nil, err
 				}
-				object = text(string(inner))
+				object = textNode(string(inner))
 			}
 			texts.Items = append(texts.Items, object)
 		}
@@ -123,37 +123,37 @@ func written(file *source.Node) ([]byte, error) {
 // requiredKeys are never removed, because that would change the file's meaning. countKeys are lowered instead of
 // removed.
 var (
-	needed = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
-	counts = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
+	requiredKeys = []string{"ksim", "name", "seed", "duration", "cluster", "expect", "run", "at", "after", "when"}
+	countKeys    = []string{"workers", "controlPlanes", "etcd", "replicas", "parallelism", "completions"}
 )
 
 // prune removes as much as possible from a node and its children, largest parts first.
-func (f *search) prune(n *source.Node) {
+func (f *shrinker) prune(n *source.Node) {
 	switch n.Kind {
 	case source.Map:
 		for _, p := range n.Pairs {
 			if p.Key.Text == "workers" {
-				f.lower(p.Value, 0)
-			} else if slices.Contains(counts, p.Key.Text) {
-				f.lower(p.Value, 1)
+				f.minimizeNumber(p.Value, 0)
+			} else if slices.Contains(countKeys, p.Key.Text) {
+				f.minimizeNumber(p.Value, 1)
 			}
 		}
-		fewest(f, n.Pairs, func(left []source.Pair) { n.Pairs = left }, func(p source.Pair) bool {
-			return slices.Contains(needed, p.Key.Text) || slices.Contains(counts, p.Key.Text) || f.names(p.Key) ||
-				f.names(p.Value)
+		minimizeList(f, n.Pairs, func(left []source.Pair) { n.Pairs = left }, func(p source.Pair) bool {
+			return slices.Contains(requiredKeys, p.Key.Text) || slices.Contains(countKeys, p.Key.Text) || f.nodeMentions(p.Key) ||
+				f.nodeMentions(p.Value)
 		})
 		for _, p := range n.Pairs {
 			switch p.Key.Text {
 			case "expect", "when":
 			case "run":
 				lines := strings.Split(strings.TrimRight(p.Value.Text, "\n"), "\n")
-				fewest(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentions)
+				minimizeList(f, lines, func(left []string) { p.Value.Text = strings.Join(left, "\n") }, f.mentions)
 			default:
 				f.prune(p.Value)
 			}
 		}
 	case source.List:
-		fewest(f, n.Items, func(left []*source.Node) { n.Items = left }, f.names)
+		minimizeList(f, n.Items, func(left []*source.Node) { n.Items = left }, f.nodeMentions)
 		for _, item := range n.Items {
 			f.prune(item)
 		}
@@ -161,7 +161,7 @@ func (f *search) prune(n *source.Node) {
 }
 
 // minimizeList removes as many items of a list as possible: first all at once, then halves, and finally single items.
-func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
+func minimizeList[T any](f *shrinker, list []T, set func([]T), stays func(T) bool) {
 	for size := len(list); size > 0; size /= 2 {
 		for from := 0; from < len(list); {
 			to := min(from+size, len(list))
@@ -177,7 +177,7 @@ func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
 				from = to
 				continue
 			}
-			if set(left); f.fails() {
+			if set(left); f.stillFails() {
 				list, from = left, kept
 			} else {
 				set(list)
@@ -188,14 +188,14 @@ func fewest[T any](f *search, list []T, set func([]T), stays func(T) bool) {
 }
 
 // minimizeNumber lowers a number as far as possible, but not below least.
-func (f *search) lower(n *source.Node, least int) {
+func (f *shrinker) minimizeNumber(n *source.Node, least int) {
 	was := n.Text
 	most, err := strconv.Atoi(was)
 	if n.Kind != source.Scalar || err != nil {
 		return
 	}
 	for less := least; less < most; less += 1 + less/2 {
-		if n.Text = strconv.Itoa(less); f.fails() {
+		if n.Text = strconv.Itoa(less); f.stillFails() {
 			return
 		}
 	}
@@ -203,11 +203,11 @@ func (f *search) lower(n *source.Node, least int) {
 }
 
 // nodeMentions reports whether a node or any of its children mentions a name that must be kept.
-func (f *search) names(n *source.Node) bool {
-	return f.mentions(n.Text) || slices.ContainsFunc(n.Items, f.names) ||
-		slices.ContainsFunc(n.Pairs, func(p source.Pair) bool { return f.names(p.Key) || f.names(p.Value) })
+func (f *shrinker) nodeMentions(n *source.Node) bool {
+	return f.mentions(n.Text) || slices.ContainsFunc(n.Items, f.nodeMentions) ||
+		slices.ContainsFunc(n.Pairs, func(p source.Pair) bool { return f.nodeMentions(p.Key) || f.nodeMentions(p.Value) })
 }
 
-func (f *search) mentions(text string) bool {
-	return slices.ContainsFunc(f.named, func(name string) bool { return strings.Contains(text, name) })
+func (f *shrinker) mentions(text string) bool {
+	return slices.ContainsFunc(f.keepNames, func(name string) bool { return strings.Contains(text, name) })
 }

@@ -25,7 +25,7 @@ import (
 var ErrPasses = errors.New("it passes")
 
 // Result is a minimized scenario.
-type Smaller struct {
+type Result struct {
 	Text []byte
 	// Fails names the expectation or step that still fails, and Detail says how.
 	Fails, Detail string
@@ -41,40 +41,40 @@ type Size struct {
 
 // failure identifies the way in which a scenario fails.
 type failure struct {
-	name   string // name of the expectation, or "step X"
-	how    string // the verdict's detail, with times, numbers and pod names masked
-	late   bool   // an "eventually" expectation becomes true, but outside its window
-	caused bool   // the expectation holds without the steps
+	name          string // name of the expectation, or "step X"
+	detail        string // the verdict's detail, with times, numbers and pod names masked
+	outsideWindow bool   // an "eventually" expectation becomes true, but outside its window
+	causedBySteps bool   // the expectation holds without the steps
 }
 
 // shrinker holds the state of the search for a smaller scenario.
-type search struct {
-	file     *source.Node // the current candidate
-	seed     uint64
-	failure  failure
-	named    []string        // names that must be kept, if the steps do not cause the failure
-	tried    map[string]bool // whether each candidate, keyed by its text, failed in the same way
-	progress func(time.Duration) bool
-	err      error  // the first internal error of the simulator
-	last     *state // the smallest candidate that still fails
+type shrinker struct {
+	file      *source.Node // the current candidate
+	seed      uint64
+	failure   failure
+	keepNames []string        // names that must be kept, if the steps do not cause the failure
+	tried     map[string]bool // whether each candidate, keyed by its text, failed in the same way
+	progress  func(time.Duration) bool
+	err       error      // the first internal error of the simulator
+	best      *candidate // the smallest candidate that still fails
 }
 
 // candidate is a scenario that reproduces the failure.
-type state struct {
+type candidate struct {
 	text   []byte
-	played *proof.Played
+	run    *proof.SeedRun
 	detail string
 }
 
 // Minimize shrinks a scenario that fails with the given seed. progress is called periodically with the number of
 // candidates tried. The error is ErrPasses or an internal error.
-func File(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Smaller, error) {
-	f := &search{seed: seed, tried: map[string]bool{}}
+func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Result, error) {
+	f := &shrinker{seed: seed, tried: map[string]bool{}}
 	f.progress = func(time.Duration) bool {
 		progress(len(f.tried))
 		return true
 	}
-	whole, err := proof.Play(s, seed, f.progress)
+	whole, err := proof.RunSeed(s, seed, f.progress)
 	if err != nil {
 		return nil, err
 	}
@@ -88,36 +88,36 @@ func File(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Smaller
 		return nil, err
 	}
 	var expected *scenario.Expectation // nil if a step fails or the cluster never became ready
-	if whole.Began() && at < len(whole.Scenario.Expect) {
+	if whole.Started() && at < len(whole.Scenario.Expect) {
 		expected = &whole.Scenario.Expect[at]
 	}
-	if expected != nil && !f.failure.caused && !f.failure.late {
-		f.named = literals(expected)
+	if expected != nil && !f.failure.causedBySteps && !f.failure.outsideWindow {
+		f.keepNames = conditionLiterals(expected)
 	}
-	f.begin(whole, expected)
-	if !f.fails() {
+	f.initFile(whole, expected)
+	if !f.stillFails() {
 		if f.err == nil {
 			f.err = errors.New("the scenario does not fail in the same way when it is written again")
 		}
 		return nil, f.err
 	}
-	for before := (*state)(nil); before != f.last && f.err == nil; {
-		before = f.last
+	for before := (*candidate)(nil); before != f.best && f.err == nil; {
+		before = f.best
 		f.prune(f.file)
-		f.shorten(expected)
+		f.shortenTimes(expected)
 	}
-	return &Smaller{Text: f.last.text, Fails: f.failure.name, Detail: f.last.detail, Before: sizeOf(whole),
-		After: sizeOf(f.last.played)}, f.err
+	return &Result{Text: f.best.text, Fails: f.failure.name, Detail: f.best.detail, Before: sizeOf(whole),
+		After: sizeOf(f.best.run)}, f.err
 }
 
-func sizeOf(p *proof.Played) Size {
+func sizeOf(p *proof.SeedRun) Size {
 	s := p.Scenario
 	return Size{len(s.Steps), len(s.Spec.Machines()), time.Duration(p.Result.Duration)}
 }
 
 // stillFails runs the current candidate and reports whether it fails in the same way as the original.
-func (f *search) fails() bool {
-	text, err := written(f.file)
+func (f *shrinker) stillFails() bool {
+	text, err := marshalFile(f.file)
 	if err != nil || f.err != nil {
 		return false
 	}
@@ -129,7 +129,7 @@ func (f *search) fails() bool {
 	if err != nil {
 		return false
 	}
-	played, err := proof.Play(s, f.seed, f.progress)
+	played, err := proof.RunSeed(s, f.seed, f.progress)
 	if err != nil {
 		f.err = err
 		return false
@@ -140,51 +140,51 @@ func (f *search) fails() bool {
 	if at < 0 {
 		return false
 	}
-	now, err := f.failureOf(played, at, f.failure.caused)
+	now, err := f.failureOf(played, at, f.failure.causedBySteps)
 	if f.err = err; err != nil || now != f.failure {
 		return false
 	}
 	f.tried[string(text)] = true
-	f.last = &state{text, played, played.Result.Expectations[at].Detail}
+	f.best = &candidate{text, played, played.Result.Expectations[at].Detail}
 	return true
 }
 
 var (
-	clockTimes = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
-	podNames   = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
-	numbers    = regexp.MustCompile(`\d*[1-9]\d*`) // excludes 0, because "none" differs from "some"
+	clockTimePattern     = regexp.MustCompile(`\b\d+:\d\d(\.\d)?\b`)
+	podSuffixPattern     = regexp.MustCompile(`(-[a-z0-9]{7,10})?-[a-z0-9]{5}\b`)
+	nonzeroNumberPattern = regexp.MustCompile(`\d*[1-9]\d*`) // excludes 0, because "none" differs from "some"
 )
 
 // failureOf describes the failed verdict with the given index. Finding out whether the steps cause the failure takes
 // another run, which is done only if checkCause is set.
-func (f *search) failureOf(p *proof.Played, at int, asked bool) (failure, error) {
+func (f *shrinker) failureOf(p *proof.SeedRun, at int, checkCause bool) (failure, error) {
 	verdict := &p.Result.Expectations[at]
-	how := clockTimes.ReplaceAllString(verdict.Detail, "T")
-	how = numbers.ReplaceAllString(podNames.ReplaceAllString(how, "-*"), "#")
-	failed := failure{name: verdict.Name, how: how}
-	if !p.Began() || at >= len(p.Scenario.Expect) {
+	how := clockTimePattern.ReplaceAllString(verdict.Detail, "T")
+	how = nonzeroNumberPattern.ReplaceAllString(podSuffixPattern.ReplaceAllString(how, "-*"), "#")
+	failed := failure{name: verdict.Name, detail: how}
+	if !p.Started() || at >= len(p.Scenario.Expect) {
 		return failed, nil
 	}
-	_, ever := p.Becomes(at)
-	failed.late = ever && p.Scenario.Expect[at].Eventually != ""
-	if asked {
-		idle, err := p.PlayIdle(f.progress)
+	_, ever := p.BecameTrueAt(at)
+	failed.outsideWindow = ever && p.Scenario.Expect[at].Eventually != ""
+	if checkCause {
+		idle, err := p.RunWithoutSteps(f.progress)
 		if err != nil {
 			return failed, err
 		}
-		failed.caused = idle.Began() && idle.Result.Expectations[at].Verdict == runner.Pass
+		failed.causedBySteps = idle.Started() && idle.Result.Expectations[at].Verdict == runner.Pass
 	}
 	return failed, nil
 }
 
-var literal = regexp.MustCompile(`"([^"]+)"|'([^']+)'`)
+var stringLiteralPattern = regexp.MustCompile(`"([^"]+)"|'([^']+)'`)
 
 // conditionLiterals returns the string literals in an expectation's condition, such as names of machines, pods and
 // workloads.
-func literals(e *scenario.Expectation) []string {
+func conditionLiterals(e *scenario.Expectation) []string {
 	var list []string
 	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Never, e.Finally, e.That} {
-		for _, match := range literal.FindAllStringSubmatch(string(c), -1) {
+		for _, match := range stringLiteralPattern.FindAllStringSubmatch(string(c), -1) {
 			list = append(list, match[1]+match[2])
 		}
 	}

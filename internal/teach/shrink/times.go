@@ -11,42 +11,42 @@ import (
 
 // shortenTimes ends the run as soon as the failure is certain, and moves the first step earlier. It keeps the intervals
 // between steps and checks, because checking too early causes a different failure.
-func (f *search) shorten(expected *scenario.Expectation) {
+func (f *shrinker) shortenTimes(expected *scenario.Expectation) {
 	duration := f.file.Get("duration")
 	if duration == nil { // the cluster never became ready
 		return
 	}
-	if end, known := f.decided(expected); known && end < length(duration) {
+	if end, known := f.failureTime(expected); known && end < nodeDuration(duration) {
 		was := duration.Text
-		if duration.Text = scenario.Duration(end); !f.fails() {
+		if duration.Text = scenario.FormatDuration(end); !f.stillFails() {
 			duration.Text = was
 		}
 	}
 	times := []*source.Node{duration}
-	for _, step := range items(f.file.Get("steps")) {
+	for _, step := range itemsOf(f.file.Get("steps")) {
 		times = append(times, step.Get("at"))
 	}
-	for _, e := range items(f.file.Get("expect")) {
-		times = append(append(times, e.Get("at")), items(e.Get("between"))...)
+	for _, e := range itemsOf(f.file.Get("expect")) {
+		times = append(append(times, e.Get("at")), itemsOf(e.Get("between"))...)
 	}
 	times = slices.DeleteFunc(times, func(n *source.Node) bool { return n == nil })
-	if steps := items(f.file.Get("steps")); len(steps) > 0 && steps[0].Get("at") != nil {
-		f.begins(length(steps[0].Get("at")), times)
+	if steps := itemsOf(f.file.Get("steps")); len(steps) > 0 && steps[0].Get("at") != nil {
+		f.shiftEarlier(nodeDuration(steps[0].Get("at")), times)
 	}
 }
 
 // failureTime returns when the failure becomes certain. known is false if only the end of the run decides it.
-func (f *search) decided(e *scenario.Expectation) (at time.Duration, known bool) {
-	i := slices.IndexFunc(f.last.played.Result.Expectations, func(v runner.ExpectationResult) bool {
+func (f *shrinker) failureTime(e *scenario.Expectation) (at time.Duration, known bool) {
+	i := slices.IndexFunc(f.best.run.Result.Expectations, func(v runner.ExpectationResult) bool {
 		return v.Name == f.failure.name
 	})
-	at = f.last.played.Result.Expectations[i].T.Truncate(time.Second) +
+	at = f.best.run.Result.Expectations[i].T.Truncate(time.Second) +
 		time.Second
 	if e == nil {
 		return at, true
 	}
-	if between := f.last.played.Scenario.Expect[0].Between; between != nil {
-		if late, ever := f.last.played.Becomes(0); ever {
+	if between := f.best.run.Scenario.Expect[0].Between; between != nil {
+		if late, ever := f.best.run.BecameTrueAt(0); ever {
 			at = max(at, late.Truncate(time.Second)+time.Second)
 		}
 		return max(at, between.To), true
@@ -56,19 +56,19 @@ func (f *search) decided(e *scenario.Expectation) (at time.Duration, known bool)
 
 // shiftEarlier moves the first step, and everything after it, to the earliest round time at which the scenario still
 // fails.
-func (f *search) begins(first time.Duration, times []*source.Node) {
+func (f *shrinker) shiftEarlier(first time.Duration, times []*source.Node) {
 	was := make([]time.Duration, len(times))
 	for i, n := range times {
-		was[i] = length(n)
+		was[i] = nodeDuration(n)
 	}
-	for at := 10 * time.Second; ; at = next(at) {
+	for at := 10 * time.Second; ; at = nextRoundTime(at) {
 		at = min(at, first)
 		for i, n := range times {
 			if was[i] >= first {
-				n.Text = scenario.Duration(was[i] - first + at)
+				n.Text = scenario.FormatDuration(was[i] - first + at)
 			}
 		}
-		if at == first || f.fails() {
+		if at == first || f.stillFails() {
 			return
 		}
 	}
@@ -76,7 +76,7 @@ func (f *search) begins(first time.Duration, times []*source.Node) {
 
 // nextRoundTime returns the next start time to try: in steps of ten seconds up to two minutes, of a minute up to ten,
 // and of 20% after that.
-func next(at time.Duration) time.Duration {
+func nextRoundTime(at time.Duration) time.Duration {
 	switch {
 	case at < 2*time.Minute:
 		return at + 10*time.Second
@@ -87,7 +87,7 @@ func next(at time.Duration) time.Duration {
 }
 
 // nodeDuration parses an already validated duration in the file.
-func length(n *source.Node) time.Duration {
+func nodeDuration(n *source.Node) time.Duration {
 	if n == nil {
 		return 0
 	}

@@ -17,7 +17,7 @@ type Lint struct {
 }
 
 // lintResult is the output of `ksim lint -o json` for one file.
-type linted struct {
+type lintResult struct {
 	File     string           `json:"file"`
 	Valid    bool             `json:"valid"`
 	Problems []source.Problem `json:"problems"`
@@ -28,10 +28,10 @@ type linted struct {
 // together.
 func (o *Lint) Do(s *cli.Streams, files []string) error {
 	objects := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !cli.HasObjects(file) })
-	var all []*linted
+	var all []*lintResult
 	for _, file := range files {
-		l := &linted{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
-		exam, err := cli.ExamOf(file, false)
+		l := &lintResult{File: file, Problems: []source.Problem{}, Warnings: []source.Problem{}}
+		exam, err := cli.LoadExam(file, false)
 		if exam != nil && len(o.Set) > 0 {
 			return fmt.Errorf("--set: %s is an exam, which has no parameters", file)
 		}
@@ -64,7 +64,7 @@ func (o *Lint) Do(s *cli.Streams, files []string) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(all, func(l *linted) bool { return !l.Valid }) {
+	if slices.ContainsFunc(all, func(l *lintResult) bool { return !l.Valid }) {
 		return cli.ExitStatus(cli.ExitUsage)
 	}
 	return nil
@@ -72,10 +72,10 @@ func (o *Lint) Do(s *cli.Streams, files []string) error {
 
 // record stores the problems and warnings from loading the file, and returns the part of err that concerns it. together
 // says that the file was loaded together with others.
-func (l *linted) record(loaded []cli.Input, err error, together bool) error {
+func (l *lintResult) record(loaded []cli.Input, err error, together bool) error {
 	var problems *source.Problems
 	if errors.As(err, &problems) && together {
-		err = problems.Of(l.File)
+		err = problems.ErrForFile(l.File)
 	}
 	switch {
 	case errors.As(err, &problems):

@@ -41,12 +41,12 @@ func (o *New) Do(s *cli.Streams, args []string) error {
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
 	if path == "-" {
-		fmt.Fprint(cli.Exact(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
+		fmt.Fprint(cli.RawWriter(s.Out, s.OutTerm), strings.ReplaceAll(string(data), template, name))
 		return nil
 	}
 	path = cmp.Or(path, name+".yaml")
 	text := strings.NewReplacer(template+".yaml", path, template, name).Replace(string(data))
-	err := files.New(path, []byte(text))
+	err := files.WriteNew(path, []byte(text))
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists; choose another name, or another file with -o", path)
 	}

@@ -11,13 +11,13 @@ func Seal(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = cli.Exact(s.Out, s.OutTerm).Write(sealed)
+	_, err = cli.RawWriter(s.Out, s.OutTerm).Write(sealed)
 	return err
 }
 
 // sealedCopy returns the learners' copy of a drill or an exam.
 func sealedCopy(word string) ([]byte, error) {
-	exam, err := cli.ExamOf(word, false)
+	exam, err := cli.LoadExam(word, false)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func sealDrill(in cli.Input) ([]byte, error) {
 	if err := in.CheckDrill(); err != nil {
 		return nil, err
 	}
-	from, err := cli.Find(in.Moment.Word)
+	from, err := cli.Find(in.Moment.ScenarioName)
 	if err != nil {
 		return nil, err
 	}

@@ -29,23 +29,23 @@ func (o *Show) Do(s *cli.Streams, args []string) error {
 	if name != args[0] {
 		s.Note("the file is shown as it was written; time, seed and parameters have no effect here")
 	}
-	_, err = cli.Exact(s.Out, s.OutTerm).Write(from.Data)
+	_, err = cli.RawWriter(s.Out, s.OutTerm).Write(from.Data)
 	return err
 }
 
 // showSettings runs a scenario to find out which settings affect it, and prints them.
 func showSettings(s *cli.Streams, word string) error {
-	work := cli.NewWork(s)
-	loaded, err := (&cli.Request{Trusting: true}).LoadPart(word)
+	work := cli.NewExecutor(s)
+	loaded, err := (&cli.Request{SkipValidation: true}).LoadPart(word)
 	if err != nil {
 		return err
 	}
 	in := loaded[0]
-	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true})
+	runs, err := work.RunAll([]cli.Input{in}, runner.Options{OmitEvents: true})
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckBegan(runs...); err != nil {
+	if err := in.CheckStarted(runs...); err != nil {
 		return err
 	}
 	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].DecisiveSettings()), s.Style("auto"))

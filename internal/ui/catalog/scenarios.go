@@ -129,13 +129,13 @@ func writeFields(w io.Writer, sections []section) {
 	for _, section := range sections {
 		for _, r := range section.rows {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Name, r.Level, r.Title, strings.Join(r.Claims, ","), r.Theme,
-				r.Minutes, strings.Join(also(r), ","))
+				r.Minutes, strings.Join(extraCommands(r), ","))
 		}
 	}
 }
 
 // extraCommands returns the commands other than run that apply to the scenario.
-func also(r scenario.Summary) (commands []string) {
+func extraCommands(r scenario.Summary) (commands []string) {
 	if r.Questions {
 		commands = append(commands, "learn")
 	}
@@ -154,7 +154,7 @@ func writeSections(page layout.Page, sections []section) {
 		table = append(table, make([]string, 6), []string{section.heading})
 		for _, r := range section.rows {
 			table = append(table, []string{"  " + r.Name, r.Level, fmt.Sprintf("%3d min", r.Minutes),
-				strings.Join(also(r), ", "), strings.Join(r.Claims, " "), r.Title})
+				strings.Join(extraCommands(r), ", "), strings.Join(r.Claims, " "), r.Title})
 		}
 		rows = append(rows, section.rows...)
 	}

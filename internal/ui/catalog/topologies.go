@@ -18,7 +18,7 @@ type TopologyList struct{ Output cli.Choice }
 
 // Do lists the built-in topologies.
 func (o *TopologyList) Do(s *cli.Streams, _ []string) error {
-	all, err := cli.Examined(scenario.TopologyNames())
+	all, err := cli.AnalyzeTopologies(scenario.TopologyNames())
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (o *TopologyShow) Do(s *cli.Streams, args []string) error {
 	if len(args) == 0 {
 		return errors.New("ksim topology show wants a topology: a name from ksim topology list, or -f FILE")
 	}
-	all, err := cli.Examined(args)
+	all, err := cli.AnalyzeTopologies(args)
 	if err != nil {
 		return err
 	}
@@ -73,9 +73,9 @@ func (o *TopologyShow) Do(s *cli.Streams, args []string) error {
 		if i > 0 {
 			fmt.Fprintln(s.Out)
 		}
-		story.TopologyText(s.Out, t, s.Style(o.Color))
+		story.WriteTopology(s.Out, t, s.Style(o.Color))
 		fmt.Fprintf(s.Out, "\nSee what users lose then:\n  ksim run lose --set topology=%s --set fail=%s\n",
-			printable.Quoted(t.Name), t.Example())
+			printable.ShellQuote(t.Name), t.ExampleTarget())
 	}
 	return nil
 }

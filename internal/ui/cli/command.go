@@ -50,7 +50,7 @@ func CheckArgs(c *cobra.Command, args []string) error {
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
 	case len(args) == 0 && c.Name() == "drill":
-		return fmt.Errorf("ksim drill: which one? There are:%s", ListedDrills())
+		return fmt.Errorf("ksim drill: which one? There are:%s", DrillTable())
 	default:
 		return fmt.Errorf("%s wants %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
 	}
@@ -58,7 +58,7 @@ func CheckArgs(c *cobra.Command, args []string) error {
 
 // CompleteArgs offers shell completions for an argument, based on its name in the command's Use line. After an @ it
 // offers the times of the scenario's steps, and after a ? its parameters. The shell adds file names.
-func CompleteArgs(c *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+func CompleteArgs(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	wanted := strings.Fields(c.Use)[1:]
 	if len(wanted) == 0 || len(args) >= len(wanted) && !strings.HasSuffix(c.Use, "...") {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -68,22 +68,22 @@ func CompleteArgs(c *cobra.Command, args []string, begun string) ([]string, cobr
 		return scenario.TopologyNames(), cobra.ShellCompDirectiveDefault
 	case !strings.Contains(name, "scenario"):
 		return nil, cobra.ShellCompDirectiveDefault
-	case strings.ContainsAny(begun, "@?"):
-		return completeMoment(begun), cobra.ShellCompDirectiveNoSpace
+	case strings.ContainsAny(prefix, "@?"):
+		return completeMoment(prefix), cobra.ShellCompDirectiveNoSpace
 	}
 	return scenario.Builtins(), cobra.ShellCompDirectiveDefault
 }
 
-func completeMoment(begun string) (words []string) {
-	loaded, err := LoadMoments([]string{begun[:strings.IndexAny(begun, "@?")]})
+func completeMoment(prefix string) (words []string) {
+	loaded, err := LoadMoments([]string{prefix[:strings.IndexAny(prefix, "@?")]})
 	if err != nil {
 		return nil
 	}
-	done := begun[:strings.LastIndexAny(begun, "@?&")+1]
+	done := prefix[:strings.LastIndexAny(prefix, "@?&")+1]
 	if strings.HasSuffix(done, "@") {
 		for _, step := range loaded[0].Steps {
 			if step.At != nil {
-				words = append(words, done+scenario.Clock(*step.At)+"\t"+step.Name)
+				words = append(words, done+scenario.FormatClock(*step.At)+"\t"+step.Name)
 			}
 		}
 		return words

@@ -20,11 +20,11 @@ import (
 )
 
 // SessionOptions holds the options of an interactive session at a prompt, in the terminal UI or on a web page.
-type Driver struct {
+type SessionOptions struct {
 	Request
-	Student string // the student's ID; "" for none
-	Exam    string // name of the exam that the drill belongs to; "" for none
-	Watched bool   // show the scenario from the start, even if it has a drill
+	Student   string // the student's ID; "" for none
+	Exam      string // name of the exam that the drill belongs to; "" for none
+	WatchOnly bool   // show the scenario from the start, even if it has a drill
 }
 
 // Speed is the value of --speed: the virtual seconds that pass in one real second.
@@ -47,27 +47,27 @@ func (*Speed) Type() string { return "number" }
 
 // Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
 // or the scenario, in that order.
-func (o *Driver) Open(in Input) (*session.Session, error) {
-	how := in.Moment.Options
-	how.Student, how.Exam, how.Set = o.Student, o.Exam, slices.Concat(how.Set, o.Set)
-	how.OnPage = runtime.GOOS == "js"
+func (o *SessionOptions) Open(in Input) (*session.Session, error) {
+	options := in.Moment.Options
+	options.Student, options.Exam, options.Set = o.Student, o.Exam, slices.Concat(options.Set, o.Set)
+	options.InBrowser = runtime.GOOS == "js"
 	// The ID must be usable as a file name, because ksim grade looks for it there.
 	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
 		o.Student != printable.Line(o.Student) || len(o.Student) > 200) {
 		return nil, fmt.Errorf("--student: %q, want an ID that can be the name of a file", o.Student)
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
-		how.Seed = *o.Seed
+		options.Seed = *o.Seed
 	} else if o.Student != "" {
-		how.Seed = drill.SeedOf(o.Student, cmp.Or(o.Exam, in.Name))
+		options.Seed = drill.SeedOf(o.Student, cmp.Or(o.Exam, in.Name))
 	}
-	how.Look = memory.Keep(memory.Small).Look
-	f, err := session.New(in.Scenario, how)
+	options.OnProgress = memory.NewGCTuner(memory.InteractiveBudget).CollectIfNeeded
+	f, err := session.New(in.Scenario, options)
 	var stuck *runner.StuckError
 	var refused *runner.RefusedError
 	if errors.As(err, &stuck) || errors.As(err, &refused) {
-		if !in.Judged() {
-			return nil, in.CannotBegin(err)
+		if !in.ChecksExpectations() {
+			return nil, in.StartupError(err)
 		}
 		return nil, StatusErrorf(ExitFailed, "%v", err)
 	}
@@ -80,7 +80,7 @@ func (o *Driver) Open(in Input) (*session.Session, error) {
 // LoadForClients loads a scenario for use by real clients. With realTime, simulated clocks start at the current time
 // unless the scenario sets them, because clients compare object timestamps with their own clock. Such runs are not
 // reproducible.
-func (o *Driver) Live(word string, realTime bool) (Input, error) {
+func (o *SessionOptions) LoadForClients(word string, realTime bool) (Input, error) {
 	in, err := o.LoadOne(word)
 	if err != nil {
 		return Input{}, err
@@ -89,7 +89,7 @@ func (o *Driver) Live(word string, realTime bool) (Input, error) {
 		return Input{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
 	}
 	if realTime && in.Cluster.Clock.IsZero() && in.Messages == nil {
-		o.AsWritten = o.AsWritten || len(in.Changes()) == 0 // setting only the clock does not make the scenario a variant
+		o.AsWritten = o.AsWritten || len(in.Overrides()) == 0 // setting only the clock does not make the scenario a variant
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.At).UTC().Format(time.RFC3339))
 		return o.LoadOne(word)
 	}
@@ -97,25 +97,25 @@ func (o *Driver) Live(word string, realTime bool) (Input, error) {
 }
 
 // OpenMoment opens a session of the scenario that word names, at the time that it specifies.
-func (o *Driver) Play(word string) (*session.Session, error) {
-	o.Learner = true
-	moment, err := MomentOf(word)
+func (o *SessionOptions) OpenMoment(word string) (*session.Session, error) {
+	o.AllowSealed = true
+	moment, err := ParseMoment(word)
 	if err != nil {
 		return nil, err
 	}
-	if set := slices.Concat(moment.Set, o.Set); !o.Watched && !moment.Timed && len(set) > 0 {
-		o.AsWritten = staysADrill(moment.Word, set)
+	if set := slices.Concat(moment.Set, o.Set); !o.WatchOnly && !moment.HasTime && len(set) > 0 {
+		o.AsWritten = staysADrill(moment.ScenarioName, set)
 	}
 	in, err := o.LoadOne(word)
 	if err != nil {
 		return nil, err
 	}
-	if in.Sealed() && (o.Watched || in.Moment.Timed) {
+	if in.Sealed() && (o.WatchOnly || in.Moment.HasTime) {
 		return nil, fmt.Errorf("%s is sealed for learners: it opens at its prompt only", in.Word)
 	}
-	if o.Watched {
+	if o.WatchOnly {
 		in.Moment.At = 0
-	} else if drill.Is(in.Scenario) && !in.Moment.Timed { // a time in the argument means that the user wants to watch instead
+	} else if drill.IsDrill(in.Scenario) && !in.Moment.HasTime { // a time in the argument means that the user wants to watch instead
 		in.Moment.Drill = "play"
 	} else if o.Student != "" {
 		return nil, fmt.Errorf("--student: %s is no drill: there is nothing to hand in", in.Word)
@@ -130,9 +130,9 @@ func staysADrill(name string, set []string) bool {
 	if err != nil {
 		return false
 	}
-	from.Vetted = true
+	from.Prevalidated = true
 	s, err := scenario.Parse(from)
-	if err != nil || !drill.Is(s) {
+	if err != nil || !drill.IsDrill(s) {
 		return false
 	}
 	for _, setting := range set {

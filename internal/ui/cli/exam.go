@@ -22,7 +22,7 @@ type Exam struct {
 
 // LoadExam loads the exam that a command-line argument names. It returns nil and no error if the argument names
 // something else. A sealed exam is refused unless learner is true.
-func ExamOf(word string, learner bool) (*Exam, error) {
+func LoadExam(word string, learner bool) (*Exam, error) {
 	file := ScenarioIn(word)
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
 		return nil, nil
@@ -42,19 +42,19 @@ func ExamOf(word string, learner bool) (*Exam, error) {
 	if e.Sealed() && !learner {
 		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill opens it", word)
 	}
-	var wrong []error
+	var errs []error
 	for i := range e.Drills {
-		wrong = append(wrong, e.loadDrill(&e.Drills[i], word))
+		errs = append(errs, e.loadDrill(&e.Drills[i], word))
 	}
-	if err := errors.Join(wrong...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	return e, nil
 }
 
 // loadDrill loads one drill of the exam in the given file, and adds it to e.Inputs.
-func (e *Exam) loadDrill(p *drill.Part, file string) error {
-	in, err := drillOf(p, file)
+func (e *Exam) loadDrill(p *drill.ExamDrill, file string) error {
+	in, err := loadDrillInput(p, file)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (e *Exam) loadDrill(p *drill.Part, file string) error {
 
 // loadDrillInput loads a drill from the built-in library, from the exam's folder, or from its sealed copy inside the
 // exam.
-func drillOf(p *drill.Part, exam string) (Input, error) {
+func loadDrillInput(p *drill.ExamDrill, exam string) (Input, error) {
 	word := p.Drill
 	if p.Sealed == "" {
 		located, err := locateDrill(word, exam)
@@ -88,11 +88,11 @@ func drillOf(p *drill.Part, exam string) (Input, error) {
 	if err != nil {
 		return Input{}, err
 	}
-	moment, err := MomentOf(word)
+	moment, err := ParseMoment(word)
 	if err != nil {
 		return Input{}, err
 	}
-	in := Input{Word: word, Moment: moment, read: []scenario.Source{from}}
+	in := Input{Word: word, Moment: moment, sources: []scenario.Source{from}}
 	if err := in.parse(&Request{}); err != nil {
 		return Input{}, err
 	}
@@ -138,9 +138,9 @@ func (e *Exam) Unpack(folder string) (words []string, err error) {
 }
 
 // ExpandExams replaces each exam among the arguments with its drills.
-func Unfold(words []string) (all []string, err error) {
+func ExpandExams(words []string) (all []string, err error) {
 	for _, word := range words {
-		exam, err := ExamOf(word, false)
+		exam, err := LoadExam(word, false)
 		if err != nil {
 			return nil, err
 		}

@@ -66,15 +66,15 @@ func CountVar(flags *pflag.FlagSet, p *int, name string, value int, usage string
 	flags.Var(&checkedValue{text: strconv.Itoa(value), typeName: "int", parse: parse}, name, usage)
 }
 
-// TimeVar declares a flag for a virtual time from 0 to scenario.MaxLength. *p stays nil if the flag is not given.
+// TimeVar declares a flag for a virtual time from 0 to scenario.MaxDuration. *p stays nil if the flag is not given.
 func TimeVar(flags *pflag.FlagSet, p **time.Duration, name, usage string) {
 	parse := func(text string) error {
 		t, err := time.ParseDuration(text)
 		if err != nil {
 			return err
 		}
-		if t < 0 || t > scenario.MaxLength {
-			return fmt.Errorf("--%s: %s, want a time from 0s to %s", name, text, scenario.Duration(scenario.MaxLength))
+		if t < 0 || t > scenario.MaxDuration {
+			return fmt.Errorf("--%s: %s, want a time from 0s to %s", name, text, scenario.FormatDuration(scenario.MaxDuration))
 		}
 		*p = &t
 		return nil
@@ -96,14 +96,14 @@ func SeedVar(flags *pflag.FlagSet, p **uint64, name, usage string) {
 }
 
 // FileVarP declares a flag that names an output file.
-func FileVarP(flags *pflag.FlagSet, p *File, name, shorthand, usage string) {
+func FileVarP(flags *pflag.FlagSet, p *OutputFile, name, shorthand, usage string) {
 	p.Flag = name
 	flags.StringVarP(&p.Path, name, shorthand, "", usage)
 }
 
 // ChangedFlags returns the flags that were set on the command line, as --name=value. A repeated flag appears once per
 // value.
-func Given(c *cobra.Command) (flags []string) {
+func ChangedFlags(c *cobra.Command) (flags []string) {
 	c.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}
 		if list, is := f.Value.(pflag.SliceValue); is {

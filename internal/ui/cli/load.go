@@ -44,13 +44,13 @@ type Input struct {
 	Files  []string // the files that the scenario was read from; empty for a built-in scenario
 	Moment Moment
 
-	read    []scenario.Source
-	objects bool     // the sources hold Kubernetes objects instead of a scenario
-	set     []string // the values of --set
+	sources    []scenario.Source
+	hasObjects bool     // the sources hold Kubernetes objects instead of a scenario
+	set        []string // the values of --set
 }
 
 // FromObjects reports whether the scenario was generated from files with Kubernetes objects.
-func (in *Input) FromObjects() bool { return in.objects }
+func (in *Input) FromObjects() bool { return in.hasObjects }
 
 // File returns the file that the scenario was read from, or "" for a built-in one.
 func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0] }
@@ -58,77 +58,77 @@ func (in *Input) File() string { return slices.Concat(in.Files, []string{""})[0]
 // LoadMoments finds and parses all named scenarios before anything runs. The error lists every problem. Files with
 // Kubernetes objects are combined into one scenario at the position of the first. set holds param=value pairs.
 func LoadMoments(words []string, set ...string) ([]Input, error) {
-	return (&Request{Set: set, AsWritten: true}).moments(words)
+	return (&Request{Set: set, AsWritten: true}).loadAll(words)
 }
 
 // loadAll loads the scenarios that the arguments name, and returns the errors of all of them.
-func (r *Request) moments(words []string) ([]Input, error) {
+func (r *Request) loadAll(words []string) ([]Input, error) {
 	var loaded []Input
-	var wrong []error
+	var errs []error
 	for _, word := range words {
 		in, err := r.read(word)
 		if err != nil {
-			wrong = append(wrong, err)
+			errs = append(errs, err)
 			continue
 		}
-		i := slices.IndexFunc(loaded, func(other Input) bool { return in.objects && other.objects })
+		i := slices.IndexFunc(loaded, func(other Input) bool { return in.hasObjects && other.hasObjects })
 		if i < 0 {
 			loaded = append(loaded, in)
 			continue
 		}
-		loaded[i].Moment.add(in.Moment)
-		loaded[i].read = append(loaded[i].read, in.read...)
+		loaded[i].Moment.merge(in.Moment)
+		loaded[i].sources = append(loaded[i].sources, in.sources...)
 	}
 	for i := range loaded {
-		wrong = append(wrong, loaded[i].parse(r))
+		errs = append(errs, loaded[i].parse(r))
 	}
-	return loaded, errors.Join(wrong...)
+	return loaded, errors.Join(errs...)
 }
 
 // read reads the file that an argument names, without parsing it.
 func (r *Request) read(word string) (Input, error) {
-	moment, err := MomentOf(word)
+	moment, err := ParseMoment(word)
 	if err != nil {
 		return Input{}, err
 	}
-	from, err := Find(moment.Word)
+	from, err := Find(moment.ScenarioName)
 	if err != nil {
 		return Input{}, err
 	}
 	if drill.IsExam(from.Data) {
 		return Input{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
-			moment.Word)
+			moment.ScenarioName)
 	}
-	from.Vetted = r.Trusting && slices.Contains(scenario.Builtins(), moment.Word)
-	return Input{Word: word, Moment: moment, read: []scenario.Source{from}, objects: scenario.IsManifest(from.Data)}, nil
+	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
+	return Input{Word: word, Moment: moment, sources: []scenario.Source{from}, hasObjects: scenario.IsManifest(from.Data)}, nil
 }
 
 // parse builds the scenario from the files that were read.
 func (in *Input) parse(r *Request) error {
 	in.set = r.Set
-	params, err := load.Settings(slices.Concat(in.Moment.Set, r.Set))
+	params, err := load.ParseSettings(slices.Concat(in.Moment.Set, r.Set))
 	if err != nil {
 		return err
 	}
-	if from := &in.read[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
+	if from := &in.sources[0]; from.Builtin && len(params) > 0 && !r.AsWritten {
 		from.Mode = scenario.Variant
 		if r.Expect {
-			from.Mode = scenario.JudgedVariant
+			from.Mode = scenario.CheckedVariant
 		}
 	}
-	if in.objects {
-		in.Scenario, err = scenario.FromObjects(in.read, SideBySide, params...)
+	if in.hasObjects {
+		in.Scenario, err = scenario.FromObjects(in.sources, ParallelFor, params...)
 	} else {
-		in.Scenario, err = scenario.Parse(in.read[0], params...)
+		in.Scenario, err = scenario.Parse(in.sources[0], params...)
 	}
 	if err != nil {
 		return err
 	}
-	in.Scenario.Seed = cmp.Or(in.Moment.OwnSeed, in.Scenario.Seed)
+	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
 	if in.SavedBy != "" && in.SavedBy != session.SavedBy() {
-		in.Warnings = append(in.Warnings, in.Problem("savedBy", "%s", session.Differs(in.SavedBy)))
+		in.Warnings = append(in.Warnings, in.ProblemAt("savedBy", "%s", session.VersionMismatchWarning(in.SavedBy)))
 	}
-	for _, from := range in.read {
+	for _, from := range in.sources {
 		if from.Open != nil { // only sources on disk have an Open function
 			in.Files = append(in.Files, from.Name)
 		}
@@ -136,35 +136,35 @@ func (in *Input) parse(r *Request) error {
 	if in.Sealed() { // a sealed drill embeds the files that it needs
 		return nil
 	}
-	for _, name := range in.Beside() {
-		in.Files = append(in.Files, filepath.Join(filepath.Dir(in.Moment.Word), filepath.FromSlash(name)))
+	for _, name := range in.ReferencedFiles() {
+		in.Files = append(in.Files, filepath.Join(filepath.Dir(in.Moment.ScenarioName), filepath.FromSlash(name)))
 	}
 	return nil
 }
 
 // suggestion returns a command that runs the input with one more setting changed, or "" if none is worth trying.
-func (in *Input) suggestion(run *story.Run) string {
-	if in.objects || run.Duration == 0 {
+func (in *Input) suggestion(run *story.RunRecord) string {
+	if in.hasObjects || run.Duration == 0 {
 		return ""
 	}
 	change := in.Suggestion(run.DecisiveSettings())
 	if change == "" {
 		return ""
 	}
-	command := "ksim run " + printable.Quoted(in.Word)
+	command := "ksim run " + printable.ShellQuote(in.Word)
 	for _, setting := range append(slices.Clip(in.set), change) {
 		name, value, _ := strings.Cut(setting, "=")
-		command += " --set " + printable.Quoted(name) + "=" + printable.Quoted(value)
+		command += " --set " + printable.ShellQuote(name) + "=" + printable.ShellQuote(value)
 	}
 	return command
 }
 
 // CheckStarted returns a *scenario.VariantError if the input is a built-in scenario whose changed settings kept one of
 // the runs from starting, because the cluster never became ready or rejected the manifests.
-func (in *Input) CheckBegan(runs ...*story.Run) error {
+func (in *Input) CheckStarted(runs ...*story.RunRecord) error {
 	for _, run := range runs {
-		if run.Unjudged && run.Result.Obstacle != nil {
-			return in.CannotBegin(run.Result.Obstacle)
+		if run.Unjudged && run.Result.SetupError != nil {
+			return in.StartupError(run.Result.SetupError)
 		}
 	}
 	return nil
@@ -179,14 +179,14 @@ func Warn(w io.Writer, warnings []source.Problem) {
 }
 
 // WarnAboutSettings prints a scenario's warnings about ineffective settings, if the user has changed any.
-func (s *Streams) WarnOfSettings(scenario *scenario.Scenario) {
-	if len(scenario.Changes()) > 0 {
+func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
+	if len(scenario.Overrides()) > 0 {
 		Warn(s.Err, scenario.Warnings)
 	}
 }
 
 // WarnAboutOmitted warns about objects that were omitted from the copy of a real cluster.
-func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
+func (s *Streams) WarnAboutOmitted(scenario *scenario.Scenario) {
 	if scenario.Dump != nil {
 		for _, note := range scenario.Dump.LeftOut {
 			s.Note("warning: %s", note)
@@ -196,7 +196,7 @@ func (s *Streams) WarnOfLeftOut(scenario *scenario.Scenario) {
 
 // CheckDrill returns an error if the scenario is not a drill.
 func (in *Input) CheckDrill() error {
-	if !drill.Is(in.Scenario) {
+	if !drill.IsDrill(in.Scenario) {
 		return fmt.Errorf("%s is not a drill, because it has no grade:%s; ksim list --drills shows all", in.Word,
 			scenario.SuggestDrills(in.Name))
 	}
@@ -204,7 +204,7 @@ func (in *Input) CheckDrill() error {
 }
 
 // DrillTable returns a table of the built-in drills, for use in error messages.
-func ListedDrills() string {
+func DrillTable() string {
 	course, _ := scenario.Summaries() // on error the table is simply empty
 	rows := [][]string{{"  NAME", "LEVEL", "TITLE"}}
 	for _, s := range course {
@@ -218,7 +218,7 @@ func ListedDrills() string {
 }
 
 // WouldOverwrite returns the file in read that writing to path would overwrite, or "" if there is none.
-func Replaces(path string, read []string) string {
+func WouldOverwrite(path string, read []string) string {
 	info, err := os.Stat(path)
 	if err != nil {
 		return ""
@@ -232,22 +232,22 @@ func Replaces(path string, read []string) string {
 }
 
 // LoadTopologies loads the named topologies. The error lists the problems of all of them.
-func Topologies(words []string) (all []*scenario.Topology, err error) {
-	var wrong []error
+func LoadTopologies(words []string) (all []*scenario.Topology, err error) {
+	var errs []error
 	for _, word := range words {
 		t, err := load.Topology(word)
 		all = append(all, t)
-		wrong = append(wrong, err)
+		errs = append(errs, err)
 	}
-	if err := errors.Join(wrong...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
 	return all, nil
 }
 
 // AnalyzeTopologies loads the named topologies and analyzes which failures each of them survives.
-func Examined(words []string) (all []*story.Topology, err error) {
-	topologies, err := Topologies(words)
+func AnalyzeTopologies(words []string) (all []*story.Topology, err error) {
+	topologies, err := LoadTopologies(words)
 	if err != nil {
 		return nil, err
 	}
@@ -266,17 +266,17 @@ type Moment session.Moment
 func ScenarioIn(word string) string { return session.ScenarioIn(word) }
 
 // ParseMoment parses an argument such as quorum-loss@7:12?seed=3.
-func MomentOf(word string) (Moment, error) {
+func ParseMoment(word string) (Moment, error) {
 	moment, err := session.ParseMoment(word)
 	return Moment(moment), err
 }
 
 // merge adds the settings, commands, seed and time of another argument to m.
-func (m *Moment) add(other Moment) {
-	m.Set, m.Acts = append(m.Set, other.Set...), append(m.Acts, other.Acts...)
-	m.OwnSeed = cmp.Or(other.OwnSeed, m.OwnSeed)
-	if other.Timed {
-		m.At, m.Timed = other.At, true
+func (m *Moment) merge(other Moment) {
+	m.Set, m.Actions = append(m.Set, other.Set...), append(m.Actions, other.Actions...)
+	m.ExplicitSeed = cmp.Or(other.ExplicitSeed, m.ExplicitSeed)
+	if other.HasTime {
+		m.At, m.HasTime = other.At, true
 	}
 }
 
@@ -287,26 +287,26 @@ type Request struct {
 	// Expect checks the expectations of a built-in scenario even if its settings are changed.
 	Expect bool
 	// AsWritten keeps all sections of a built-in scenario even if its settings are changed, as drills and checks require.
-	AsWritten bool `text:"-"`
-	Learner   bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
+	AsWritten   bool `text:"-"`
+	AllowSealed bool `text:"-"` // allow sealed drills, because the command reveals nothing about them
 	// SkipValidation loads built-in scenarios without checking them for mistakes.
-	Trusting bool `text:"-"`
+	SkipValidation bool `text:"-"`
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands encoded in a link
 // remain in the Moment.
 func (r *Request) Load(words ...string) ([]Input, error) {
-	loaded, err := r.moments(words)
+	loaded, err := r.loadAll(words)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.Sealed() && !r.Learner {
+		if in.Sealed() && !r.AllowSealed {
 			return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
 		}
-		in.Source = session.With(in.Word, r.Set)
-		if in.Moment.Seed = in.OwnSeed(); r.Seed != nil {
+		in.Source = session.WithSettings(in.Word, r.Set)
+		if in.Moment.Seed = in.DefaultSeed(); r.Seed != nil {
 			in.Moment.Seed = *r.Seed
 		}
 	}
@@ -331,16 +331,16 @@ func (r *Request) LoadPart(words ...string) ([]Input, error) {
 	}
 	for i := range loaded {
 		in := &loaded[i]
-		if in.Moment.Timed && in.Moment.At == 0 {
+		if in.Moment.HasTime && in.Moment.At == 0 {
 			return nil, fmt.Errorf("%s: nothing has happened at 0:00; want a later time after the @",
-				in.Moment.Word)
+				in.Moment.ScenarioName)
 		}
-		if len(in.Moment.Acts) > 0 {
-			in.Scenario, err = session.Replayed(in.Scenario, in.Moment.Options)
+		if len(in.Moment.Actions) > 0 {
+			in.Scenario, err = session.ScenarioWithActions(in.Scenario, in.Moment.Options)
 			if err != nil {
 				return nil, err
 			}
-			in.Moment.Acts = nil
+			in.Moment.Actions = nil
 		}
 	}
 	return loaded, nil
@@ -353,7 +353,7 @@ func (r *Request) LoadWhole(s *Streams, words ...string) ([]Input, error) {
 		return nil, err
 	}
 	for i := range loaded {
-		if m := &loaded[i].Moment; m.Timed {
+		if m := &loaded[i].Moment; m.HasTime {
 			s.Note("%s: the time after the @ has no effect here", loaded[i].Word)
 			m.At = 0
 		}

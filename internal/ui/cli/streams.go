@@ -30,43 +30,43 @@ import (
 
 // Streams holds a command's input and output. Results go to Out, and progress and notes go to Err.
 type Streams struct {
-	In       io.Reader
-	Out, Err io.Writer
-	InTerm   bool // In is a terminal
-	OutTerm  bool // Out is a terminal
-	ErrTerm  bool
-	Width    int // terminal width in columns; 0 if there is no terminal
-	Getenv   func(string) string
-	Keys     *Keys
-	Command  *cobra.Command // the command being executed
-	Stdout   *stdout
+	In         io.Reader
+	Out, Err   io.Writer
+	InTerm     bool // In is a terminal
+	OutTerm    bool // Out is a terminal
+	ErrTerm    bool
+	Width      int // terminal width in columns; 0 if there is no terminal
+	Getenv     func(string) string
+	Interrupts *InterruptRouter
+	Command    *cobra.Command // the command being executed
+	Stdout     *errorTrackingWriter
 }
 
 // errorTrackingWriter wraps standard output and records the first write error.
-type stdout struct {
-	to   io.Writer
-	Lost error
+type errorTrackingWriter struct {
+	to  io.Writer
+	Err error
 }
 
-func (a *stdout) Write(p []byte) (int, error) {
+func (a *errorTrackingWriter) Write(p []byte) (int, error) {
 	n, err := a.to.Write(p)
-	a.Lost = cmp.Or(a.Lost, err)
+	a.Err = cmp.Or(a.Err, err)
 	return n, err
 }
 
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
-type Keys struct{ prompt, pressed atomic.Bool }
+type InterruptRouter struct{ claimed, pressed atomic.Bool }
 
 // Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
 //
 // It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
 // runtime's signal thread.
-func (k *Keys) Watch(end func()) {
+func (k *InterruptRouter) Watch(end func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt)
 	go func() {
 		for range signals {
-			if k.pressed.Store(true); !k.prompt.Load() {
+			if k.pressed.Store(true); !k.claimed.Load() {
 				end()
 			}
 		}
@@ -75,18 +75,18 @@ func (k *Keys) Watch(end func()) {
 
 // Claim routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
 // previous call.
-func (k *Keys) Take() (pressed func() bool, release func()) {
+func (k *InterruptRouter) Claim() (pressed func() bool, release func()) {
 	if k == nil { // signals are not watched, as in tests
 		return func() bool { return false }, func() {}
 	}
 	k.pressed.Store(false)
-	before := k.prompt.Swap(true)
-	return func() bool { return k.pressed.Swap(false) }, func() { k.prompt.Store(before) }
+	before := k.claimed.Swap(true)
+	return func() bool { return k.pressed.Swap(false) }, func() { k.claimed.Store(before) }
 }
 
 // SystemStreams returns the standard streams of the process.
 func SystemStreams() *Streams {
-	out := &stdout{to: os.Stdout}
+	out := &errorTrackingWriter{to: os.Stdout}
 	s := &Streams{In: os.Stdin, Out: &printable.Writer{To: out}, Err: &printable.Writer{To: os.Stderr},
 		Getenv: os.Getenv, Stdout: out}
 	s.InTerm = term.IsTerminal(int(os.Stdin.Fd()))
@@ -98,7 +98,7 @@ func SystemStreams() *Streams {
 
 // RawWriter returns a writer that bypasses sanitizing, for output that must arrive unchanged, such as a printed file or
 // output that a script reads. Output to a terminal is still sanitized.
-func Exact(w io.Writer, terminal bool) io.Writer {
+func RawWriter(w io.Writer, terminal bool) io.Writer {
 	if safe, ok := w.(*printable.Writer); ok && !terminal {
 		return safe.To
 	}
@@ -132,7 +132,7 @@ const StandardInput = "standard input"
 func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
 	if file == "" || file == "-" {
 		file = StandardInput
-		text, err = files.Text(s.In, source.MaxBytes)
+		text, err = files.ReadText(s.In, source.MaxBytes)
 	} else {
 		text, err = files.Read(file, source.MaxBytes)
 	}
@@ -148,7 +148,7 @@ func (s *Streams) Progress(line func() string) (stop func()) {
 	if !s.ErrTerm {
 		return func() {}
 	}
-	screen, began := Exact(s.Err, false), time.Now() // unsanitized, so that cursor control sequences pass through
+	screen, began := RawWriter(s.Err, false), time.Now() // unsanitized, so that cursor control sequences pass through
 	end, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -180,7 +180,7 @@ func WriteDocuments[T any](w io.Writer, format Choice, documents []T) error {
 	switch format {
 	case "jsonl":
 		for _, d := range documents {
-			if err := encoder(w).Encode(d); err != nil {
+			if err := newJSONEncoder(w).Encode(d); err != nil {
 				return err
 			}
 		}
@@ -199,23 +199,23 @@ func WriteDocuments[T any](w io.Writer, format Choice, documents []T) error {
 
 // WriteJSON writes v as indented JSON.
 func WriteJSON(w io.Writer, v any) error {
-	e := encoder(w)
+	e := newJSONEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(v)
 }
 
-func encoder(w io.Writer) *json.Encoder {
+func newJSONEncoder(w io.Writer) *json.Encoder {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	return e
 }
 
-// File is the value of a flag that names an additional output file. Path is empty if the flag is not given.
-type File struct{ Flag, Path string }
+// OutputFile is the value of a flag that names an additional output file. Path is empty if the flag is not given.
+type OutputFile struct{ Flag, Path string }
 
 // Check returns an error if the file cannot be written, or would overwrite one of the inputs. Call it before anything
 // runs.
-func (f File) Check(read []Input) error {
+func (f OutputFile) Check(read []Input) error {
 	if f.Path == "" {
 		return nil
 	}
@@ -229,7 +229,7 @@ func (f File) Check(read []Input) error {
 		return fmt.Errorf("--%s: %s is a directory", f.Flag, f.Path)
 	}
 	for _, in := range read {
-		file := Replaces(f.Path, in.Files)
+		file := WouldOverwrite(f.Path, in.Files)
 		if file != "" {
 			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
 		}
@@ -238,7 +238,7 @@ func (f File) Check(read []Input) error {
 }
 
 // Write replaces the file's content. It does nothing if the flag is not given.
-func (f File) Write(data []byte) error {
+func (f OutputFile) Write(data []byte) error {
 	if f.Path == "" {
 		return nil
 	}
@@ -249,31 +249,33 @@ func (f File) Write(data []byte) error {
 }
 
 // Executor runs simulations on all cores within a memory budget, and shows their progress on a terminal.
-type Work struct {
+type Executor struct {
 	*Streams
-	keeper *memory.Keeper
+	keeper *memory.GCTuner
 	now    atomic.Int64 // the virtual time most recently passed to OnProgress
 }
 
 // NewExecutor returns an Executor and starts enforcing the memory budget. Call it before loading scenarios, which also
 // allocates a few MiB.
-func NewWork(s *Streams) *Work { return &Work{Streams: s, keeper: memory.Keep(memory.Budget)} }
+func NewExecutor(s *Streams) *Executor {
+	return &Executor{Streams: s, keeper: memory.NewGCTuner(memory.Budget)}
+}
 
 // OnProgress is the callback that runs call periodically with their virtual time.
-func (w *Work) Look(now time.Duration) bool {
+func (w *Executor) OnProgress(now time.Duration) bool {
 	w.now.Store(int64(max(now, 0)))
-	w.keeper.Look()
+	w.keeper.CollectIfNeeded()
 	return true
 }
 
 // Each calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
 // not stop the others.
-func (w *Work) Each(n int, what string, do func(i int) error) error {
+func (w *Executor) Each(n int, what string, do func(i int) error) error {
 	var done atomic.Int64
 	began := time.Now()
 	stop := w.Progress(func() string {
 		if now := time.Duration(w.now.Load()); n == 1 && now > 0 {
-			return what + ": at " + scenario.Clock(now)
+			return what + ": at " + scenario.FormatClock(now)
 		}
 		ended, past := done.Load(), time.Since(began)
 		text := fmt.Sprintf("%s: %d of %d done", what, ended, n)
@@ -285,7 +287,7 @@ func (w *Work) Each(n int, what string, do func(i int) error) error {
 	})
 	defer stop()
 	failed := make([]error, n)
-	SideBySide(n, func(i int) {
+	ParallelFor(n, func(i int) {
 		failed[i] = Safely(func() error { return do(i) })
 		done.Add(1)
 	})
@@ -293,7 +295,7 @@ func (w *Work) Each(n int, what string, do func(i int) error) error {
 }
 
 // ParallelFor calls do for the indexes 0 to n-1 on all cores, starting them in order.
-func SideBySide(n int, do func(i int)) {
+func ParallelFor(n int, do func(i int)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), n) {
@@ -308,23 +310,23 @@ func SideBySide(n int, do func(i int)) {
 
 // RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
 // finish, and their results are nil.
-func (w *Work) Play(all []Input, o runner.Options) ([]*story.Run, error) {
-	defer w.keeper.Ended()
-	runs := make([]*story.Run, len(all))
+func (w *Executor) RunAll(all []Input, o runner.Options) ([]*story.RunRecord, error) {
+	defer w.keeper.CollectAfterRun()
+	runs := make([]*story.RunRecord, len(all))
 	return runs, w.Each(len(all), all[0].Name, func(i int) (err error) {
 		in, o := &all[i], o
-		o.Until, o.Progress = in.Moment.At, w.Look
-		if runs[i], err = story.Play(in.Scenario, in.Moment.Seed, o); err != nil {
+		o.Until, o.Progress = in.Moment.At, w.OnProgress
+		if runs[i], err = story.Simulate(in.Scenario, in.Moment.Seed, o); err != nil {
 			return fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
 		}
 		runs[i].Source, runs[i].File = in.Source, in.File()
-		if len(in.Changes()) > 0 && in.File() == "" {
+		if len(in.Overrides()) > 0 && in.File() == "" {
 			for _, warning := range in.Warnings {
 				runs[i].Warnings = append(runs[i].Warnings, warning.Message)
 			}
 		}
 		runs[i].Suggestion = in.suggestion(runs[i])
-		runs[i].Clean()
+		runs[i].Sanitize()
 		return nil
 	})
 }

@@ -15,65 +15,65 @@ import (
 )
 
 // runCommand runs a command at the time shown.
-func (c *Cockpit) act(command string) {
+func (c *Cockpit) runCommand(command string) {
 	switch d := c.session.Drill; {
-	case c.quiz.open != nil:
+	case c.quiz.current != nil:
 		c.message = "First answer the question (n). Until then you can look at everything, but change nothing."
 		return
-	case d != nil && d.Over && d.Result == nil && c.at >= d.Done:
+	case d != nil && d.Over && d.Result == nil && c.viewTime >= d.Done:
 		c.message = "The drill is over. u goes back to the time before done."
 		return
 	case command == "hint": // a drill's hint always refers to the present, whatever time is shown
-		c.at = c.session.Now()
+		c.viewTime = c.session.Now()
 	}
-	c.line.remember(command)
-	command, said := c.session.Edited(c.at, command, c.Editor)
+	c.input.addToHistory(command)
+	command, said := c.session.ResolveEdit(c.viewTime, command, c.Editor)
 	if command == "" {
 		c.message = story.FirstLine(said)
 		return
 	}
-	c.goBack()
+	c.rewind()
 	first := story.FirstLine(command)
-	c.command, c.quiet, c.frozen, c.goal, c.message = first, false, false, nil, "$ "+first
+	c.command, c.outputDismissed, c.commandPaused, c.goal, c.message = first, false, false, nil, "$ "+first
 	if p := c.page; c.batch && p != nil && p.live { // commands entered together share one output page
 		p.text, p.top, p.follow = append(p.text, "$ "+first), len(p.text), true
 	} else if c.page = nil; c.batch {
-		c.page = &page{title: "Several commands", text: []string{"$ " + first}, live: true, list: list{follow: true}}
+		c.page = &page{title: "Several commands", text: []string{"$ " + first}, live: true, scrollList: scrollList{follow: true}}
 	}
-	known, inside := len(c.session.LeftBehind()), c.session.Shell().Nested()
+	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().Nested()
 	c.session.Type(command)
 	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
 	if !c.playing {
 		c.session.Advance(c.session.Now()+soon, func() bool { return !c.session.Busy() })
 	}
-	c.at, c.saved = c.session.Now(), false
+	c.viewTime, c.saved = c.session.Now(), false
 	c.showOutput()
 	if !inside && c.session.Shell().Nested() && c.message == "$ "+first {
 		c.message = "" // Clear the message so that the remote shell indicator is visible.
 	}
-	if left := len(c.session.LeftBehind()); left > known {
-		c.message = story.Count(left, "step") + " of the scenario will not run; f continues it."
+	if left := len(c.session.SuspendedSteps()); left > known {
+		c.message = story.CountNoun(left, "step") + " of the scenario will not run; f continues it."
 	}
-	if len(c.session.Acts) == 1 && !c.playing && c.message == "$ "+first && len(first) < 30 {
+	if len(c.session.Actions) == 1 && !c.playing && c.message == "$ "+first && len(first) < 30 {
 		c.message += "   ] shows what happens next, space lets time pass"
 	}
-	c.endDrill()
+	c.finishDrill()
 }
 
 // rewind makes the time shown the present. The abandoned timeline is kept as the other attempt.
-func (c *Cockpit) goBack() {
-	if c.at < c.session.Now() {
-		c.announce("Going back to " + clock(c.at) + " ...")
-		c.session.Back(c.at)
+func (c *Cockpit) rewind() {
+	if c.viewTime < c.session.Now() {
+		c.announce("Going back to " + formatClock(c.viewTime) + " ...")
+		c.session.Rewind(c.viewTime)
 	}
 }
 
 // showPresent shows the present after the session has switched to another time or attempt, and closes pages with stale
 // text.
-func (c *Cockpit) arrive(message string) {
-	c.at, c.queue, c.goal, c.message = c.session.Now(), nil, nil, message
-	c.frozen, c.quiet, c.playing = true, true, false
-	if c.page != nil && c.page.look == nil {
+func (c *Cockpit) showPresent(message string) {
+	c.viewTime, c.queue, c.goal, c.message = c.session.Now(), nil, nil, message
+	c.commandPaused, c.outputDismissed, c.playing = true, true, false
+	if c.page != nil && c.page.render == nil {
 		c.page = nil
 	}
 }
@@ -81,7 +81,7 @@ func (c *Cockpit) arrive(message string) {
 func (c *Cockpit) undo() {
 	c.announce("Going back to before your last command ...")
 	command := c.session.Undo()
-	if c.arrive("undone: $ " + story.FirstLine(command) + "   (r does it again)"); command == "" {
+	if c.showPresent("undone: $ " + story.FirstLine(command) + "   (r does it again)"); command == "" {
 		c.message = "nothing to undo: you have not typed a command"
 	}
 }
@@ -89,31 +89,31 @@ func (c *Cockpit) undo() {
 func (c *Cockpit) redo() {
 	c.message = "There is nothing to do again: you have not undone a command, or typed another since."
 	if c.session.Redo() {
-		c.arrive("done again: until " + clock(c.session.Now()))
+		c.showPresent("done again: until " + formatClock(c.session.Now()))
 	}
 }
 
-func (c *Cockpit) mend() {
+func (c *Cockpit) applySuggestedFix() {
 	c.message = "The top line names no command."
-	if advice := c.session.Advice; advice != nil && c.at == c.session.Now() {
-		c.act(c.atHome(advice.Command))
+	if advice := c.session.Advice; advice != nil && c.viewTime == c.session.Now() {
+		c.runCommand(c.onAdminMachine(advice.Command))
 	}
 }
 
 // startableMachine returns the machine that the start key would power on: the selected one if it is off, else any that
 // is off, or "" if all are on.
-func (c *Cockpit) startable() string {
-	off := c.frame().those(story.PowerChange, story.MachineDown)
-	if selected := c.selected().name; slices.Contains(off, selected) {
+func (c *Cockpit) startableMachine() string {
+	off := c.frame().namesInState(story.PowerChange, story.MachineDown)
+	if selected := c.selectedRow().name; slices.Contains(off, selected) {
 		return selected
 	}
 	return append(off, "")[0]
 }
 
-func (c *Cockpit) start() {
+func (c *Cockpit) startMachine() {
 	c.message = "All machines are on."
-	if machine := c.startable(); machine != "" {
-		c.act("fault start " + machine)
+	if machine := c.startableMachine(); machine != "" {
+		c.runCommand("fault start " + machine)
 	}
 }
 
@@ -137,7 +137,7 @@ func (c *Cockpit) heal() {
 	}
 	switch {
 	case len(healed) > 0:
-		c.act("fault heal")
+		c.runCommand("fault heal")
 		c.message += "   healed: " + strings.Join(healed, "; ")
 	default:
 		c.message = "Nothing to heal: no network, disk or clock has a fault. s switches machines on."
@@ -146,8 +146,8 @@ func (c *Cockpit) heal() {
 
 // inspect describes the selected row, or shows its YAML (y) or its logs (l).
 func (c *Cockpit) inspect(key string) {
-	r := c.selected()
-	object := cmp.Or(r.itself, r.object)
+	r := c.selectedRow()
+	object := cmp.Or(r.workload, r.object)
 	if key == "l" {
 		object = r.object
 	}
@@ -158,24 +158,24 @@ func (c *Cockpit) inspect(key string) {
 	}
 	switch {
 	case key == "l" && kind == "pod":
-		c.look(c.atHome("kubectl logs " + name))
+		c.openReadOnly(c.onAdminMachine("kubectl logs " + name))
 	case key == "l" && (kind == "node" || kind == "machine"):
-		c.look("ssh " + name + " journalctl -n 100")
+		c.openReadOnly("ssh " + name + " journalctl -n 100")
 	case key == "l" || kind == "machine" || len(parts) == 1:
 		c.message = "This row has nothing of that kind. l shows the logs of machines and pods."
 	case key == "y":
-		c.look(c.atHome("kubectl get " + kind + " " + name + " -o yaml"))
+		c.openReadOnly(c.onAdminMachine("kubectl get " + kind + " " + name + " -o yaml"))
 	default:
-		c.look(c.atHome("kubectl describe " + kind + " " + name))
+		c.openReadOnly(c.onAdminMachine("kubectl describe " + kind + " " + name))
 	}
 }
 
-func (c *Cockpit) why() {
-	f, r := c.frame(), c.selected()
+func (c *Cockpit) explainSelected() {
+	f, r := c.frame(), c.selectedRow()
 	object := r.object
-	if c.page == nil && c.pane == c.rows && f.about != "" && !r.wrong { // the selected row is healthy, so explain the headline's problem instead
-		object = f.about
-	} else if r.machine { // a machine's bare name also matches events of its Node and etcd member
+	if c.page == nil && c.focusedPane == c.rows && f.headlineObject != "" && !r.unhealthy { // the selected row is healthy, so explain the headline's problem instead
+		object = f.headlineObject
+	} else if r.isMachine { // a machine's bare name also matches events of its Node and etcd member
 		object = r.name
 		var part string
 		switch {
@@ -184,7 +184,7 @@ func (c *Cockpit) why() {
 		case f.state(story.APIServerChange, r.name) == story.APIServerNotReady:
 			part = "kube-apiserver-"
 		}
-		if part != "" && f.on(r.name) {
+		if part != "" && f.isOn(r.name) {
 			object = cmp.Or(f.systemPod(part+r.name), object)
 		}
 	}
@@ -192,10 +192,10 @@ func (c *Cockpit) why() {
 }
 
 func (c *Cockpit) explain(object string) {
-	if c.replies("why " + object) {
+	if c.runDrillBuiltin("why " + object) {
 		return
 	}
-	c.page = &page{title: "why " + object, back: c.page, tell: func(at time.Duration) string {
+	c.page = &page{title: "why " + object, parent: c.page, generate: func(at time.Duration) string {
 		text, err := c.session.Why(object, at, false, story.Style{Width: c.width - 2})
 		if err != nil {
 			return err.Error()
@@ -205,9 +205,9 @@ func (c *Cockpit) explain(object string) {
 }
 
 // openReadOnly opens a page with the output of a read-only command at the time shown.
-func (c *Cockpit) look(command string) {
-	c.page = &page{title: "$ " + command, back: c.page, tell: func(at time.Duration) string {
-		return cmp.Or(c.session.Look(at, command), "(it prints nothing)")
+func (c *Cockpit) openReadOnly(command string) {
+	c.page = &page{title: "$ " + command, parent: c.page, generate: func(at time.Duration) string {
+		return cmp.Or(c.session.Preview(at, command), "(it prints nothing)")
 	}}
 	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
 	c.page.follow = logs.MatchString(command) // logs open scrolled to the end
@@ -215,18 +215,18 @@ func (c *Cockpit) look(command string) {
 
 // quit asks for a second key press if unsaved commands would be lost.
 func (c *Cockpit) quit() {
-	c.over = c.saved || c.asked
-	c.asked, c.message = true, "What you did is not saved (:save FILE). Press q again to quit."
-	if c.session.Drill.Hides() {
+	c.quitting = c.saved || c.confirming
+	c.confirming, c.message = true, "What you did is not saved (:save FILE). Press q again to quit."
+	if c.session.Drill.HidesCauses() {
 		c.message = "You have not typed done, so nothing is graded yet. Press q again to quit."
 	}
 }
 
 // setNote adds a note at the time shown, or removes the existing one if text is empty.
-func (c *Cockpit) note(text string) {
-	c.session.Note(c.at, text)
-	if c.saved, c.message = false, "Noted at "+clock(c.at)+". M and no text removes it."; text == "" {
-		c.message = "There is no note at " + clock(c.at) + " any more."
+func (c *Cockpit) setNote(text string) {
+	c.session.Note(c.viewTime, text)
+	if c.saved, c.message = false, "Noted at "+formatClock(c.viewTime)+". M and no text removes it."; text == "" {
+		c.message = "There is no note at " + formatClock(c.viewTime) + " any more."
 	}
 }
 
@@ -240,19 +240,19 @@ func (c *Cockpit) save(path string) {
 
 // runDrillBuiltin runs one of the drill's built-in commands and shows its output. It reports whether the input was such
 // a command.
-func (c *Cockpit) replies(words string) bool {
-	text, answered := c.session.Answer(words)
+func (c *Cockpit) runDrillBuiltin(words string) bool {
+	text, answered := c.session.AnswerDrillQuery(words)
 	if !answered {
 		return false
 	}
-	c.line.remember(words)
-	c.typing = ""
+	c.input.addToHistory(words)
+	c.inputMode = ""
 	lines := linesOf(strings.TrimSpace(text))
 	switch d := c.session.Drill; {
 	case d.Result != nil && words == "status":
-		c.verdict()
+		c.showGrade()
 	case words == "task":
-		c.page = &page{title: "The task", look: func(_ *frame, width int) []line { return taskOf(d, width) }}
+		c.page = &page{title: "The task", render: func(_ *frame, width int) []screenLine { return taskLines(d, width) }}
 	case len(lines) > 1:
 		c.page = &page{title: words, text: lines}
 	default:
@@ -262,40 +262,40 @@ func (c *Cockpit) replies(words string) bool {
 }
 
 // finishDrill runs the examination after "done", and then shows the grade once.
-func (c *Cockpit) endDrill() {
+func (c *Cockpit) finishDrill() {
 	switch d := c.session.Drill; {
-	case d == nil || !d.Over || c.over:
+	case d == nil || !d.Over || c.quitting:
 	case c.session.Scenario.Sealed():
 		if d.Kept == "" && d.NotHere == "" {
-			c.session.Keep()
-			c.saved, c.page = true, &page{title: "The drill is over", text: []string{c.session.HandIn()}}
+			c.session.SaveDrill()
+			c.saved, c.page = true, &page{title: "The drill is over", text: []string{c.session.HandInMessage()}}
 		}
-	case d.News:
-		c.at, c.goal, c.playing, c.saved, c.message = c.session.Now(), nil, false, true, ""
-		c.verdict()
+	case d.GradeUnseen:
+		c.viewTime, c.goal, c.playing, c.saved, c.message = c.session.Now(), nil, false, true, ""
+		c.showGrade()
 	case d.Result == nil && c.goal == nil:
-		c.at, c.page = c.session.Now(), nil
-		c.goal = &goal{at: c.at + longest, what: "to the grade",
+		c.viewTime, c.page = c.session.Now(), nil
+		c.goal = &fastForward{deadline: c.viewTime + maxFastForward, label: "to the grade",
 			holds: func() bool { return c.session.Drill.Result != nil }}
 	}
 }
 
-func (c *Cockpit) verdict() {
+func (c *Cockpit) showGrade() {
 	var text strings.Builder
-	c.session.Keep()
-	c.session.Tell(&text, story.Style{Width: c.width - 3})
-	c.session.Drill.News, c.message = false, "You can now look around freely (esc), or go back to before done (u)."
-	c.page = &page{title: "Your grade", keys: map[bool]string{true: "lesson"}[c.course != nil],
-		text: linesOf(printable.Text(text.String())), list: list{follow: true}}
+	c.session.SaveDrill()
+	c.session.PrintDrillResult(&text, story.Style{Width: c.width - 3})
+	c.session.Drill.GradeUnseen, c.message = false, "You can now look around freely (esc), or go back to before done (u)."
+	c.page = &page{title: "Your grade", keyContext: map[bool]string{true: "lesson"}[c.course != nil],
+		text: linesOf(printable.Text(text.String())), scrollList: scrollList{follow: true}}
 }
 
-func taskOf(d *session.Drill, width int) []line {
-	var lines []line
+func taskLines(d *session.Drill, width int) []screenLine {
+	var lines []screenLine
 	for part := range strings.SplitSeq(d.Played.Task, "\n\n") {
-		lines = append(lines, line{text: strings.TrimSpace(part)})
+		lines = append(lines, screenLine{text: strings.TrimSpace(part)})
 	}
-	for i, hint := range slices.Backward(d.Played.Hinted()) {
-		lines = append(lines, line{tone: acted, text: fmt.Sprintf("Hint %d: %s", i+1, strings.TrimSpace(hint))})
+	for i, hint := range slices.Backward(d.Played.GivenHints()) {
+		lines = append(lines, screenLine{tone: toneAction, text: fmt.Sprintf("Hint %d: %s", i+1, strings.TrimSpace(hint))})
 	}
-	return wrapped(lines, width)
+	return wrapLines(lines, width)
 }

@@ -15,16 +15,16 @@ import (
 type tone = story.Tone
 
 const (
-	plain  = story.Plain
-	strong = story.Strong
-	dim    = story.Explain
-	bad    = story.Loss
-	good   = story.Repair
-	acted  = story.Act
-	chosen = story.Strong + 1 // highlights the selected line
+	tonePlain    = story.TonePlain
+	toneStrong   = story.ToneStrong
+	toneDim      = story.ToneDetail
+	toneBad      = story.ToneFailure
+	toneGood     = story.ToneRecovery
+	toneAction   = story.ToneAction
+	toneSelected = story.ToneStrong + 1 // highlights the selected line
 )
 
-func toneOf(wrong bool) tone { return map[bool]tone{true: bad}[wrong] }
+func toneForHealth(unhealthy bool) tone { return map[bool]tone{true: toneBad}[unhealthy] }
 
 type cell struct {
 	char string // "" for the second cell of a wide character
@@ -34,7 +34,7 @@ type cell struct {
 type canvas struct {
 	width, height int
 	cells         []cell
-	spots         []spot // clickable areas; if they overlap, the first one gets the click
+	clickAreas    []clickArea // clickable areas; if they overlap, the first one gets the click
 }
 
 // box is a rectangular area of the screen.
@@ -42,23 +42,25 @@ type box struct{ x, y, width, height int }
 
 func (b *box) skip(lines int) { b.y, b.height = b.y+lines, b.height-lines }
 
-type spot struct {
+type clickArea struct {
 	box
 	click func(x int) // called with the clicked column, relative to the area
 }
 
-func (s *canvas) spot(b box, click func(x int)) { s.spots = slices.Insert(s.spots, 0, spot{b, click}) }
+func (s *canvas) addClickArea(b box, click func(x int)) {
+	s.clickAreas = slices.Insert(s.clickAreas, 0, clickArea{b, click})
+}
 
 func newCanvas(width, height int) *canvas {
 	return &canvas{width: width, height: height, cells: slices.Repeat([]cell{{char: " "}}, width*height)}
 }
 
 // drawText draws text at a position and returns the column after it. Text that does not fit is clipped.
-func (s *canvas) text(x, y int, t tone, text string) int {
+func (s *canvas) drawText(x, y int, t tone, text string) int {
 	if y < 0 || y >= s.height {
 		return x
 	}
-	for char, width := range layout.Letters(strings.ReplaceAll(text, "\t", " ")) {
+	for char, width := range layout.Graphemes(strings.ReplaceAll(text, "\t", " ")) {
 		for i := 0; i < width && x >= 0 && x+width <= s.width; i++ {
 			s.cells[y*s.width+x+i] = cell{char, t}
 			char = ""
@@ -69,18 +71,18 @@ func (s *canvas) text(x, y int, t tone, text string) int {
 }
 
 // highlight marks a run of cells as selected.
-func (s *canvas) choose(x, y, width int) {
+func (s *canvas) highlight(x, y, width int) {
 	for i := max(x, 0); i < min(x+width, s.width) && y >= 0 && y < s.height; i++ {
-		s.cells[y*s.width+i].tone = chosen
+		s.cells[y*s.width+i].tone = toneSelected
 	}
 }
 
 // overlay draws lines over the existing content, with the last line at row y.
-func (s *canvas) cover(y int, t tone, lines ...string) {
+func (s *canvas) overlay(y int, t tone, lines ...string) {
 	for i, text := range lines {
 		line := y - len(lines) + 1 + i
-		s.text(0, line, plain, strings.Repeat(" ", s.width))
-		s.text(1, line, t, clip(text, s.width-2))
+		s.drawText(0, line, tonePlain, strings.Repeat(" ", s.width))
+		s.drawText(1, line, t, clip(text, s.width-2))
 	}
 }
 
@@ -96,31 +98,33 @@ func (s *canvas) String() (text string) {
 }
 
 // screenLine is one line of a list or a text page.
-type line struct {
-	tone   tone
-	text   string
-	long   string   // full text of the cells that were truncated
-	header bool     // the line is a table header and does not scroll
-	rest   bool     // the line is a wrapped continuation of the previous one
-	object string   // the object that the line represents; "" if it is not selectable
-	row    *row     // the overview row that the line shows; nil for other lines
-	cells  []string // table cells, which alignColumns turns into text
-	more   []line   // submenu entries, if the line is a menu entry; their objects are commands
-	act    func()   // action of a menu entry; if nil, the entry runs its command
+type screenLine struct {
+	tone           tone
+	text           string
+	fullText       string       // full text of the cells that were truncated
+	header         bool         // the line is a table header and does not scroll
+	isContinuation bool         // the line is a wrapped continuation of the previous one
+	object         string       // the object that the line represents; "" if it is not selectable
+	row            *overviewRow // the overview row that the line shows; nil for other lines
+	cells          []string     // table cells, which alignColumns turns into text
+	submenu        []screenLine // submenu entries, if the line is a menu entry; their objects are commands
+	action         func()       // action of a menu entry; if nil, the entry runs its command
 }
 
-func (l *line) selectable() bool { return l.object != "" }
+func (l *screenLine) selectable() bool { return l.object != "" }
 
 func linesOf(text string) []string { return strings.Split(strings.Trim(text, "\n"), "\n") }
 
-func joined(parts ...string) string {
+func joinNonEmpty(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "  ")
 }
 
-func heading(cells ...string) line { return line{tone: strong, header: true, cells: cells} }
+func headerLine(cells ...string) screenLine {
+	return screenLine{tone: toneStrong, header: true, cells: cells}
+}
 
 // alignColumns lays out the cells of lines in columns, truncating the widest ones if there is no room.
-func aligned(lines []line, width int) []line {
+func alignColumns(lines []screenLine, width int) []screenLine {
 	const gap, least = 2, 6
 	var widths []int
 	for _, l := range lines {
@@ -143,7 +147,7 @@ func aligned(lines []line, width int) []line {
 		for j, cell := range l.cells {
 			l.text += layout.Pad(clip(cell, widths[j]), widths[j]+gap)
 			if layout.Width(cell) > widths[j] {
-				l.long = joined(l.long, cell)
+				l.fullText = joinNonEmpty(l.fullText, cell)
 			}
 		}
 		l.text = strings.TrimRight(l.text, " ")
@@ -152,18 +156,18 @@ func aligned(lines []line, width int) []line {
 }
 
 // formatOutput lays out the output of a command. The first line may be a table header.
-func printed(text []string, width int) []line {
-	lines := make([]line, len(text))
+func formatOutput(text []string, width int) []screenLine {
+	lines := make([]screenLine, len(text))
 	for i := range text {
-		lines[i].text = layout.Untab(text[i])
+		lines[i].text = layout.ExpandTabs(text[i])
 	}
 	lines[0].header = len(text) > 1 && strings.HasPrefix(text[0], "NAME")
-	return wrapped(lines, width)
+	return wrapLines(lines, width)
 }
 
 // wrapLines wraps lines that are too long. Consecutive lines with the same indentation are treated as a possible table.
-func wrapped(lines []line, width int) (all []line) {
-	indent := func(l line) int { return len(l.text) - len(strings.TrimLeft(l.text, " ")) }
+func wrapLines(lines []screenLine, width int) (all []screenLine) {
+	indent := func(l screenLine) int { return len(l.text) - len(strings.TrimLeft(l.text, " ")) }
 	for n := 1; len(lines) > 0; lines, n = lines[n:], 1 {
 		for n < len(lines) && lines[0].text != "" && lines[n].text != "" && indent(lines[n]) == indent(lines[0]) {
 			n++
@@ -172,9 +176,9 @@ func wrapped(lines []line, width int) (all []line) {
 		for _, l := range lines[:n] {
 			table = append(table, l.text)
 		}
-		for i, parts := range folded(table, max(width, 20), 0) {
+		for i, parts := range foldTable(table, max(width, 20), 0) {
 			for j, part := range parts {
-				all = append(all, line{tone: lines[i].tone, text: part, rest: j > 0, header: lines[i].header})
+				all = append(all, screenLine{tone: lines[i].tone, text: part, isContinuation: j > 0, header: lines[i].header})
 			}
 		}
 	}
@@ -182,11 +186,11 @@ func wrapped(lines []line, width int) (all []line) {
 }
 
 // hardWrap wraps text at spaces, and splits overlong words as a terminal does.
-func broken(text string, width int) (parts []string) {
+func hardWrap(text string, width int) (parts []string) {
 	for _, part := range layout.Hang(text, width) {
 		indent := part[:min(len(part)-len(strings.TrimLeft(part, " ")), width/2)]
-		words := cells.Wrap(part[len(indent):], width-len(indent))
-		parts = append(parts, layout.Beside(indent, strings.Split(words, "\n"))...)
+		words := textMetrics.Wrap(part[len(indent):], width-len(indent))
+		parts = append(parts, layout.WithPrefix(indent, strings.Split(words, "\n"))...)
 	}
 	return parts
 }
@@ -194,19 +198,19 @@ func broken(text string, width int) (parts []string) {
 // foldTable splits each row of a table that is too wide into several lines. All rows are split at the same column, and
 // the remaining columns go below, indented. Prose in the last column and values after a colon stay next to the other
 // columns. indent is the indentation of the table itself.
-func folded(table []string, width, indent int) [][]string {
+func foldTable(table []string, width, indent int) [][]string {
 	width -= indent
 	tooWide := func(text string) bool { return layout.Width(text) > width }
 	rows, at := make([][]string, len(table)), 0
 	if slices.ContainsFunc(table, tooWide) {
-		at = lastColumn(table, width)
+		at = lastFittingColumn(table, width)
 	}
 	if at == 0 {
 		for i, text := range table {
 			if rows[i] = []string{text}; tooWide(text) && len(table) > 1 { // a single row may have columns of its own
-				rows[i] = folded(table[i:i+1], width, 0)[0]
+				rows[i] = foldTable(table[i:i+1], width, 0)[0]
 			} else if tooWide(text) {
-				rows[i] = broken(text, width)
+				rows[i] = hardWrap(text, width)
 			}
 		}
 		return rows
@@ -221,13 +225,13 @@ func folded(table []string, width, indent int) [][]string {
 	room, in := width-at, 0
 	said := func(cell string) bool { return strings.Contains(strings.TrimSpace(cell), " ") }
 	beside := strings.Contains(rows[0][0], ": ") || slices.ContainsFunc(rest, said) && !strings.HasPrefix(rest[0], "|")
-	below := !beside || room < width/3 || lastColumn(rest, everything) > 0
+	below := !beside || room < width/3 || lastFittingColumn(rest, unlimited) > 0
 	if below {
 		room, in = width+indent, len(further)
 	}
-	for i, parts := range folded(rest, room, in) {
+	for i, parts := range foldTable(rest, room, in) {
 		if !below {
-			rows[i] = layout.Beside(rows[i][0], parts)
+			rows[i] = layout.WithPrefix(rows[i][0], parts)
 			continue
 		}
 		rows[i][0] = strings.TrimRight(rows[i][0], " ")
@@ -244,8 +248,8 @@ func folded(table []string, width, indent int) [][]string {
 
 // lastFittingColumn returns the offset of the last table column before which every row fits in width, or 0 if there is
 // none. A column is preceded by at least two spaces or a border in all rows.
-func lastColumn(table []string, width int) int {
-	rows, first, longest := make([][]rune, len(table)), everything, 0
+func lastFittingColumn(table []string, width int) int {
+	rows, first, longest := make([][]rune, len(table)), unlimited, 0
 	for i, text := range table {
 		rows[i] = []rune(text)
 		longest = max(longest, len(rows[i]))
@@ -269,58 +273,58 @@ func lastColumn(table []string, width int) int {
 }
 
 // textMetrics measures text width independently of the terminal's locale.
-var cells = &runewidth.Condition{StrictEmojiNeutral: true}
+var textMetrics = &runewidth.Condition{StrictEmojiNeutral: true}
 
-func clip(text string, width int) string { return cells.Truncate(text, width, "…") }
+func clip(text string, width int) string { return textMetrics.Truncate(text, width, "…") }
 
 // scrollList is a scrollable list with one selected line. If no line is selectable, it is plain scrolling text.
-type list struct {
-	filter string // filter expression; see filterLines
-	head   []line // table header lines, which do not scroll
-	lines  []line // the lines that match the filter
-	room   int    // number of lines that fit below the header
-	at     int    // index of the selected line
-	top    int    // number of lines scrolled off the top
-	follow bool   // keep the end visible as new lines arrive
+type scrollList struct {
+	filter      string       // filter expression; see filterLines
+	header      []screenLine // table header lines, which do not scroll
+	lines       []screenLine // the lines that match the filter
+	visibleRows int          // number of lines that fit below the header
+	cursor      int          // index of the selected line
+	top         int          // number of lines scrolled off the top
+	follow      bool         // keep the end visible as new lines arrive
 }
 
 // selected returns the selected line, or nil if the list has no selectable lines.
-func (l *list) selected() *line {
-	if l.at < len(l.lines) && l.lines[l.at].selectable() {
-		return &l.lines[l.at]
+func (l *scrollList) selected() *screenLine {
+	if l.cursor < len(l.lines) && l.lines[l.cursor].selectable() {
+		return &l.lines[l.cursor]
 	}
 	return nil
 }
 
 // hiddenBelow returns the number of lines below the visible area.
-func (l *list) hidden() int { return max(len(l.lines)-l.top-l.room, 0) }
+func (l *scrollList) hiddenBelow() int { return max(len(l.lines)-l.top-l.visibleRows, 0) }
 
-func (l *list) longest() (width int) {
-	for _, line := range slices.Concat(l.head, l.lines) {
+func (l *scrollList) maxWidth() (width int) {
+	for _, line := range slices.Concat(l.header, l.lines) {
 		width = max(width, layout.Width(line.text))
 	}
 	return width
 }
 
 // refresh replaces the list's lines and sets its height, keeping the same object selected.
-func (l *list) refresh(all []line, height int) {
+func (l *scrollList) refresh(all []screenLine, height int) {
 	was := l.selected()
-	atEnd := l.hidden() == 0 && (was == nil || l.at == len(l.lines)-1)
-	body := max(slices.IndexFunc(all, func(l line) bool { return !l.header }), 0)
-	l.head, l.lines, l.room = all[:body], matching(all[body:], l.filter), max(height-body, 1)
+	atEnd := l.hiddenBelow() == 0 && (was == nil || l.cursor == len(l.lines)-1)
+	body := max(slices.IndexFunc(all, func(l screenLine) bool { return !l.header }), 0)
+	l.header, l.lines, l.visibleRows = all[:body], filterLines(all[body:], l.filter), max(height-body, 1)
 	if l.follow && atEnd {
-		l.top, l.at = len(l.lines), len(l.lines)-1
+		l.top, l.cursor = len(l.lines), len(l.lines)-1
 	} else if was != nil { // the selected object may have moved
-		if at := slices.IndexFunc(l.lines, func(o line) bool { return o.object == was.object }); at >= 0 {
-			l.at = at
+		if at := slices.IndexFunc(l.lines, func(o screenLine) bool { return o.object == was.object }); at >= 0 {
+			l.cursor = at
 		}
 	}
 	l.move(0)
 }
 
 // move moves the selection by step and scrolls to it. Plain text is just scrolled.
-func (l *list) move(step int) {
-	last := max(len(l.lines)-l.room, 0)
+func (l *scrollList) move(step int) {
+	last := max(len(l.lines)-l.visibleRows, 0)
 	var all []int
 	for i := range l.lines {
 		if l.lines[i].selectable() {
@@ -328,67 +332,67 @@ func (l *list) move(step int) {
 		}
 	}
 	if len(all) == 0 {
-		l.top, l.at = min(max(l.top+step, 0), last), 0
+		l.top, l.cursor = min(max(l.top+step, 0), last), 0
 		return
 	}
-	at, _ := slices.BinarySearch(all, l.at)
+	at, _ := slices.BinarySearch(all, l.cursor)
 	at = min(max(at+step, 0), len(all)-1)
-	switch l.at = all[at]; at {
+	switch l.cursor = all[at]; at {
 	case 0: // also reveal headings above the first selectable line
 		l.top = 0
 	case len(all) - 1:
 		l.top = last
 	}
-	l.top = min(max(l.top, l.at-l.room+1), l.at)
+	l.top = min(max(l.top, l.cursor-l.visibleRows+1), l.cursor)
 }
 
 // drawList draws a list, and marks its selected line if the list has the focus.
-func (c *Cockpit) drawList(l *list, b box) {
-	for row, shown := range slices.Concat(l.head, l.lines[l.top:min(l.top+l.room, len(l.lines))]) {
-		i, y := l.top+row-len(l.head), b.y+row
-		selected := l == c.list() && i == l.at && shown.selectable()
+func (c *Cockpit) drawList(l *scrollList, b box) {
+	for row, shown := range slices.Concat(l.header, l.lines[l.top:min(l.top+l.visibleRows, len(l.lines))]) {
+		i, y := l.top+row-len(l.header), b.y+row
+		selected := l == c.focusedList() && i == l.cursor && shown.selectable()
 		mark := map[bool]string{true: ">", false: " "}[selected]
-		c.text(b.x-1, y, shown.tone, mark+clip(shown.text, b.width))
+		c.drawText(b.x-1, y, shown.tone, mark+clip(shown.text, b.width))
 		if selected {
-			c.choose(b.x-1, y, b.width+2)
+			c.highlight(b.x-1, y, b.width+2)
 		}
 		if shown.selectable() {
-			c.spot(box{b.x - 1, y, b.width + 1, 1}, func(int) { c.click(l, i) })
+			c.addClickArea(box{b.x - 1, y, b.width + 1, 1}, func(int) { c.click(l, i) })
 		}
 	}
-	if hidden := l.hidden(); hidden > 0 { // the count is drawn on the message line below all lists
-		more := story.Count(hidden, "more line")
-		c.text(max(b.x+b.width-len(more), 1), c.height-foot, dim, more)
+	if hidden := l.hiddenBelow(); hidden > 0 { // the count is drawn on the message line below all lists
+		more := story.CountNoun(hidden, "more line")
+		c.drawText(max(b.x+b.width-len(more), 1), c.height-footerHeight, toneDim, more)
 	}
 }
 
-func (c *Cockpit) click(l *list, i int) {
-	again := c.list() == l && l.at == i
+func (c *Cockpit) click(l *scrollList, i int) {
+	again := c.focusedList() == l && l.cursor == i
 	if c.page == nil {
-		c.pane = l
+		c.focusedPane = l
 	}
-	if l.at = i; again {
+	if l.cursor = i; again {
 		c.Key("enter")
 	}
 }
 
-func (c *Cockpit) list() *list {
+func (c *Cockpit) focusedList() *scrollList {
 	if c.page != nil {
-		return &c.page.list
+		return &c.page.scrollList
 	}
-	return c.pane
+	return c.focusedPane
 }
 
 func (c *Cockpit) scroll(key string) {
-	l := c.list()
-	half := max(l.room/2, 1)
+	l := c.focusedList()
+	half := max(l.visibleRows/2, 1)
 	l.move(map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pageup": -half, "pagedown": half, " ": half,
-		"ctrl-u": -half, "ctrl-d": half, "g": -everything, "G": everything}[key])
+		"ctrl-u": -half, "ctrl-d": half, "g": -unlimited, "G": unlimited}[key])
 }
 
 // filterLines returns the lines that match a case-insensitive regular expression, or that do not match if the filter
 // starts with "!". A wrapped line is matched as a whole.
-func matching(all []line, filter string) []line {
+func filterLines(all []screenLine, filter string) []screenLine {
 	wanted, not := strings.CutPrefix(filter, "!")
 	if wanted == "" {
 		return all
@@ -397,10 +401,10 @@ func matching(all []line, filter string) []line {
 	if err != nil { // the filter is incomplete or plain text, such as "[soon"; match it literally
 		match = regexp.MustCompile("(?i)" + regexp.QuoteMeta(wanted))
 	}
-	var kept []line
+	var kept []screenLine
 	for len(all) > 0 {
-		end, text := 1, all[0].text+" "+all[0].long
-		for ; end < len(all) && all[end].rest; end++ {
+		end, text := 1, all[0].text+" "+all[0].fullText
+		for ; end < len(all) && all[end].isContinuation; end++ {
 			text += " " + strings.TrimSpace(all[end].text)
 		}
 		if match.MatchString(text) != not {
@@ -409,7 +413,7 @@ func matching(all []line, filter string) []line {
 		all = all[end:]
 	}
 	if kept == nil {
-		return []line{{tone: dim, text: "Nothing here matches."}}
+		return []screenLine{{tone: toneDim, text: "Nothing here matches."}}
 	}
 	return kept
 }

@@ -9,30 +9,30 @@ import (
 type Clients struct {
 	// Serve handles client requests while time passes at the given speed, until ctx is done. At speed 0, time passes only
 	// while a client is waiting. It calls after periodically.
-	Serve func(ctx context.Context, speed float64, after func())
-	Lines []string // shell commands that point client programs at the cluster
+	Serve    func(ctx context.Context, speed float64, after func())
+	EnvLines []string // shell commands that point client programs at the cluster
 }
 
 // TooFastWarning is shown for speeds above real time.
-const TooFast = "Clients with a lease of their own may lose it."
+const TooFastWarning = "Clients with a lease of their own may lose it."
 
 // serveClients handles real clients for the given wall-clock time, or until enough returns true. During playback,
 // virtual time advances here so that clients do not have to wait for the next frame.
-func (c *Cockpit) serve(real time.Duration, enough func() bool) {
-	present, speed := c.at == c.session.Now(), 0.0
+func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
+	present, speed := c.viewTime == c.session.Now(), 0.0
 	if c.playing && c.goal == nil && present {
 		speed = speeds[c.speed]
 	}
 	ctx, stop := context.WithTimeout(context.Background(), real)
 	defer stop()
-	acts := len(c.session.Acts)
+	acts := len(c.session.Actions)
 	c.clients.Serve(ctx, speed, func() {
 		if enough() {
 			stop()
 		}
 	})
-	if c.saved = c.saved && acts == len(c.session.Acts); present {
-		c.at = c.session.Now()
+	if c.saved = c.saved && acts == len(c.session.Actions); present {
+		c.viewTime = c.session.Now()
 	}
 }
 
@@ -42,5 +42,5 @@ func (c *Cockpit) showClients() {
 		c.message = "No real client can connect. ksim play --listen opens ports for them."
 		return
 	}
-	c.page = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.Lines}
+	c.page = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.EnvLines}
 }

@@ -27,114 +27,114 @@ import (
 
 // Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see bindingsFor.
 type Cockpit struct {
-	Editor  session.Editor // the editor that commands such as kubectl edit open; nil if there is none
-	session *session.Session
-	clients *Clients // nil if real clients cannot connect
-	over    bool
+	Editor   session.Editor // the editor that commands such as kubectl edit open; nil if there is none
+	session  *session.Session
+	clients  *Clients // nil if real clients cannot connect
+	quitting bool
 
 	// Playback state.
-	at, stepped time.Duration // the time shown (session.Now() is the present), and the time of the last single-stepped event
-	playing     bool
-	speed       int             // index into speeds
-	frozen      bool            // time is paused even though a command is running
-	goal        *goal           // target of a fast-forward; nil if there is none
-	halts       bool            // pause playback at each timeline event
-	stopsAt     []time.Duration // cached result of stopTimes
-	stopsOf     *story.Run
+	viewTime, steppedTime time.Duration // the time shown (session.Now() is the present), and the time of the last single-stepped event
+	playing               bool
+	speed                 int             // index into speeds
+	commandPaused         bool            // time is paused even though a command is running
+	goal                  *fastForward    // target of a fast-forward; nil if there is none
+	pauseAtEvents         bool            // pause playback at each timeline event
+	cachedStops           []time.Duration // cached result of stopTimes
+	cachedStopsRun        *story.RunRecord
 
 	// Command state.
-	command string   // the most recent command
-	quiet   bool     // the user closed the command's output page
-	queue   []string // pasted commands that have not started yet
-	batch   bool     // the queued commands share one output page
-	saved   bool     // there are no unsaved commands
-	asked   bool     // the UI is waiting for a second key press to confirm leaving
-	quiz    quiz
-	course  Course // nil unless the session is a lesson of the course
+	command         string   // the most recent command
+	outputDismissed bool     // the user closed the command's output page
+	queue           []string // pasted commands that have not started yet
+	batch           bool     // the queued commands share one output page
+	saved           bool     // there are no unsaved commands
+	confirming      bool     // the UI is waiting for a second key press to confirm leaving
+	quiz            quiz
+	course          Course // nil unless the session is a lesson of the course
 
 	// Display state.
-	*canvas                            // the most recently drawn screen
-	page             *page             // the page that covers the overview; nil if there is none
-	rows, pods, past *list             // the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
-	pane             *list             // the overview list that has the focus
-	panes            []*list           // the lists currently visible
-	marks            map[string]int    // partition side (1 or 2) of each marked machine
-	typing           string            // active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
-	line             textInput         // the text being edited at the prompt
-	message          string            // status message in response to the last key
-	names            *strings.Replacer // abbreviates long machine names
-	shown, left      *frame            // cached frames for the time shown and for the end of the other attempt
-	shownOf          [6]any            // the inputs that cachedFrame was computed from
+	*canvas                                         // the most recently drawn screen
+	page                          *page             // the page that covers the overview; nil if there is none
+	rows, pods, timeline          *scrollList       // the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
+	focusedPane                   *scrollList       // the overview list that has the focus
+	panes                         []*scrollList     // the lists currently visible
+	partitionSides                map[string]int    // partition side (1 or 2) of each marked machine
+	inputMode                     string            // active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
+	input                         textInput         // the text being edited at the prompt
+	message                       string            // status message in response to the last key
+	nameShortener                 *strings.Replacer // abbreviates long machine names
+	cachedFrame, cachedOtherFrame *frame            // cached frames for the time shown and for the end of the other attempt
+	cachedFrameKey                [6]any            // the inputs that cachedFrame was computed from
 
-	copied string // text to send to the clipboard
-	pasted []rune // text of the paste in progress; nil if there is none
-	redraw func() // draws the screen before a slow operation
+	clipboard   string // text to send to the clipboard
+	pasteBuffer []rune // text of the paste in progress; nil if there is none
+	redraw      func() // draws the screen before a slow operation
 }
 
 // New returns a terminal UI for a session, with the given questions, history and other options.
-func New(s *session.Session, reader *Reader) *Cockpit {
+func New(s *session.Session, options *Options) *Cockpit {
 	c := &Cockpit{canvas: newCanvas(80, 24), redraw: func() {}}
-	c.begin(s, reader)
+	c.resetTo(s, options)
 	return c
 }
 
 // resetTo switches the UI to another session on the same screen.
-func (c *Cockpit) begin(s *session.Session, reader *Reader) {
-	*c = Cockpit{session: s, at: s.Now(), speed: tenfold, saved: true, names: nicknames(s.Report().Before.Machines),
-		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &list{}, pods: &list{}, past: &list{follow: true},
-		line: textInput{past: reader.Past}, message: reader.Greeting, course: reader.Course, marks: map[string]int{}}
-	c.pane, c.panes, c.quiz.left = c.rows, []*list{c.rows, c.past}, reader.Questions
+func (c *Cockpit) resetTo(s *session.Session, reader *Options) {
+	*c = Cockpit{session: s, viewTime: s.Now(), speed: tenfoldIndex, saved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
+		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{follow: true},
+		input: textInput{history: reader.History}, message: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
+	c.focusedPane, c.panes, c.quiz.remaining = c.rows, []*scrollList{c.rows, c.timeline}, reader.Questions
 	switch c.clients = reader.Clients; {
 	case c.clients != nil:
-		c.playing, c.speed = true, realTime
+		c.playing, c.speed = true, realTimeIndex
 		c.showClients()
 	case c.course == nil:
 	case len(reader.Questions) > 0: // ask the first question immediately
-		c.goOn()
+		c.continueLesson()
 	default:
 		c.message = "Now repair a cluster yourself: type a command, hint or done. n skips this drill."
 	}
 }
 
 func (c *Cockpit) frame() *frame {
-	run, secret, advice, left := c.session.Report(), c.secret(), c.session.Advice, len(c.session.LeftBehind())
-	of := [6]any{run, c.at, secret, advice, left, c.session.Forecast()}
-	if c.shown != nil && c.shownOf == of {
-		return c.shown
+	run, secret, advice, left := c.session.Report(), c.spoilerTime(), c.session.Advice, len(c.session.SuspendedSteps())
+	of := [6]any{run, c.viewTime, secret, advice, left, c.session.Forecast()}
+	if c.cachedFrame != nil && c.cachedFrameKey == of {
+		return c.cachedFrame
 	}
 	known, drill := run, c.session.Drill
 	if secret != never { // Hide everything that would reveal the answer to a question.
-		known, drill = run.Until(max(secret, c.at)), nil
+		known, drill = run.Until(max(secret, c.viewTime)), nil
 	}
-	f := newFrame(known, c.at, drill)
-	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.at {
-		f.next, f.forecast = newFrame(forecast, c.at, drill).next, true
+	f := newFrame(known, c.viewTime, drill)
+	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.viewTime {
+		f.next, f.forecastIsStale = newFrame(forecast, c.viewTime, drill).next, true
 	}
 	if secret != never {
-		f.next = slices.DeleteFunc(f.next, func(c story.Coming) bool { return c.T > secret })
+		f.next = slices.DeleteFunc(f.next, func(c story.ForecastEntry) bool { return c.T > secret })
 		f.headline = f.headline[len(f.headline)-1:]
 	}
 	if left > 0 {
-		f.next = append(f.next, story.Coming{T: never, Setting: "your command",
-			What: story.Count(left, "step") + " of the scenario: f continues it"})
+		f.next = append(f.next, story.ForecastEntry{T: never, Setting: "your command",
+			What: story.CountNoun(left, "step") + " of the scenario: f continues it"})
 	}
-	if c.at == c.session.Now() && secret == never {
-		f.advise(advice)
+	if c.viewTime == c.session.Now() && secret == never {
+		f.addAdvice(advice)
 	}
-	f.short, c.shown, c.shownOf = c.names.Replace, f, of
+	f.shortenNames, c.cachedFrame, c.cachedFrameKey = c.nameShortener.Replace, f, of
 	return f
 }
 
 // otherAttemptFrame returns the frame at the end of the other attempt, or nil if there is none.
-func (c *Cockpit) other() *frame {
-	other := c.session.Other()
+func (c *Cockpit) otherAttemptFrame() *frame {
+	other := c.session.PreviousBranch()
 	if other == nil {
 		return nil
 	}
-	if c.left == nil || c.left.whole != other.Seen {
-		c.left = newFrame(other.Seen, other.End, c.session.Drill)
+	if c.cachedOtherFrame == nil || c.cachedOtherFrame.fullRun != other.Report {
+		c.cachedOtherFrame = newFrame(other.Report, other.End, c.session.Drill)
 	}
-	return c.left
+	return c.cachedOtherFrame
 }
 
 func (c *Cockpit) filter() *string {
@@ -146,23 +146,23 @@ func (c *Cockpit) filter() *string {
 
 // selectedRow returns the row that keys act on: the selected overview row, or a row for the object in the selected
 // line.
-func (c *Cockpit) selected() *row {
+func (c *Cockpit) selectedRow() *overviewRow {
 	if c.page == nil {
 		c.refresh()
 	}
-	l := c.list().selected()
+	l := c.focusedList().selected()
 	if l == nil {
-		return &row{}
+		return &overviewRow{}
 	} else if l.row != nil {
 		return l.row
 	}
 	kind, _, _ := strings.Cut(l.object, "/")
 	for _, r := range c.frame().rows {
-		if r.machine && (kind == "node" || kind == "machine") && r.name == short(l.object) || r.itself == l.object {
+		if r.isMachine && (kind == "node" || kind == "machine") && r.name == baseName(l.object) || r.workload == l.object {
 			return r // a machine and its Node share one row
 		}
 	}
-	return &row{name: short(l.object), object: l.object}
+	return &overviewRow{name: baseName(l.object), object: l.object}
 }
 
 // announce displays a message before a slow operation starts.
@@ -175,15 +175,15 @@ func (c *Cockpit) announce(what string) {
 // Settle blocks until the forecast is complete. In interactive use, it is computed in the background after each
 // command.
 func (c *Cockpit) Settle() {
-	for !c.over && !c.session.Prepare(c.at, func() bool { return false }) {
+	for !c.quitting && !c.session.Prepare(c.viewTime, func() bool { return false }) {
 		continue
 	}
 }
 
 // showOutput shows new command output: a single line as a status message, and longer output on a page.
 func (c *Cockpit) showOutput() {
-	c.message = cmp.Or(c.session.Aside(), c.message)
-	said := c.session.Said()
+	c.message = cmp.Or(c.session.TakeBackgroundOutput(), c.message)
+	said := c.session.TakeOutput()
 	if said == "" {
 		return
 	}
@@ -193,29 +193,29 @@ func (c *Cockpit) showOutput() {
 		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
-	case len(lines) == 1 || c.quiet || c.typing != "" || p != nil:
+	case len(lines) == 1 || c.outputDismissed || c.inputMode != "" || p != nil:
 		c.message = lines[len(lines)-1]
 	default:
 		c.message, c.page = "", &page{title: "$ " + c.command, text: lines, live: true,
-			list: list{follow: c.session.Busy()}}
+			scrollList: scrollList{follow: c.session.Busy()}}
 	}
 }
 
 // Print returns, without colors, the screen that a terminal of the given size would show at the session's present time.
 func Print(s *session.Session, width, height int) string {
-	c := New(s, &Reader{})
+	c := New(s, &Options{})
 	c.Settle()
 	return c.draw(width, height).String()
 }
 
 // Summary is the content of the screen as structured data.
 type Summary struct {
-	T        runner.Seconds `json:"t"`
-	Headline string         `json:"headline"`
-	Rows     []SummaryRow   `json:"rows"`
-	Next     []SummaryNext  `json:"next"`
-	Played   runner.Seconds `json:"played"` // how far beyond T the forecast was simulated
-	Advice   *Advice        `json:"advice"` // nil if nothing is wrong or no command helps
+	T              runner.Seconds `json:"t"`
+	Headline       string         `json:"headline"`
+	Rows           []SummaryRow   `json:"rows"`
+	Next           []SummaryNext  `json:"next"`
+	ForecastLength runner.Seconds `json:"played"` // how far beyond T the forecast was simulated
+	Advice         *Advice        `json:"advice"` // nil if nothing is wrong or no command helps
 }
 
 // SummaryRow is a machine, a workload or a probe with its current state.
@@ -236,22 +236,22 @@ type SummaryNext struct {
 
 // Advice is a suggested repair command and the time that recovery takes.
 type Advice struct {
-	Command string          `json:"command"`
-	Well    *runner.Seconds `json:"well"` // time until full recovery; nil if the command fixes only part of the problem
+	Command      string          `json:"command"`
+	RecoveryTime *runner.Seconds `json:"well"` // time until full recovery; nil if the command fixes only part of the problem
 }
 
 // Summarize returns the content of the screen at the session's present time.
 func Summarize(of *session.Session) *Summary {
-	c := New(of, &Reader{})
+	c := New(of, &Options{})
 	c.Settle()
 	frame := c.frame()
 	s := &Summary{T: runner.Seconds(frame.at), Headline: frame.headline[0], Rows: []SummaryRow{},
-		Next: []SummaryNext{}, Played: runner.Seconds(of.Ahead())}
+		Next: []SummaryNext{}, ForecastLength: runner.Seconds(of.Lookahead())}
 	for _, r := range frame.rows {
-		s.Rows = append(s.Rows, SummaryRow{r.name, r.wrong, r.state})
+		s.Rows = append(s.Rows, SummaryRow{r.name, r.unhealthy, r.state})
 	}
 	for _, p := range frame.next {
-		lasts := map[time.Duration]string{never: "never: ", open: "still: "}[p.T]
+		lasts := map[time.Duration]string{never: "never: ", ongoing: "still: "}[p.T]
 		line := SummaryNext{Object: p.Object, What: lasts + p.What, Setting: p.Setting}
 		if lasts == "" {
 			line.In = ptr.To(runner.Seconds(p.T - frame.at))
@@ -261,9 +261,9 @@ func Summarize(of *session.Session) *Summary {
 		}
 		s.Next = append(s.Next, line)
 	}
-	if a := of.Advice; a != nil && frame.wrong {
+	if a := of.Advice; a != nil && frame.unhealthy {
 		if s.Advice = (&Advice{Command: a.Command}); a.Part == "" {
-			s.Advice.Well = ptr.To(runner.Seconds(a.After))
+			s.Advice.RecoveryTime = ptr.To(runner.Seconds(a.After))
 		}
 	}
 	return s

@@ -11,8 +11,8 @@ import (
 )
 
 // Options configure the terminal UI for a session.
-type Reader struct {
-	Past      []string           // command history, oldest first; RunOnScreen appends this session's commands
+type Options struct {
+	History   []string           // command history, oldest first; RunOnScreen appends this session's commands
 	Questions []session.Question // questions to ask, in chronological order
 	Greeting  string             // the initial status message
 	Course    Course             // nil unless the session is a lesson
@@ -21,10 +21,10 @@ type Reader struct {
 
 // OptionsFor returns the options, including the greeting, for a newly opened session. If askQuestions is set, they
 // include the scenario's questions.
-func ReaderOf(s *session.Session, asks bool) *Reader {
-	r := &Reader{}
+func OptionsFor(s *session.Session, askQuestions bool) *Options {
+	r := &Options{}
 	var unfit []error
-	if asks {
+	if askQuestions {
 		r.Questions, unfit = s.Questions()
 	}
 	switch d := s.Drill; { // the greeting is shown until the first key is pressed
@@ -32,12 +32,12 @@ func ReaderOf(s *session.Session, asks bool) *Reader {
 		r.Greeting = "This drill does not start as it should: " + d.Wrong
 	case d != nil:
 		r.Greeting = "Type a command, such as kubectl get nodes, hint or done. u takes it back."
-	case !s.Scenario.Judged() && len(s.Scenario.Warnings) > 0:
+	case !s.Scenario.ChecksExpectations() && len(s.Scenario.Warnings) > 0:
 		r.Greeting = s.Scenario.Warnings[0].Message
-	case !s.Scenario.Judged():
+	case !s.Scenario.ChecksExpectations():
 		r.Greeting = "Settings are changed. Type :scenario to see what differs."
 	case len(unfit) > 0:
-		r.Greeting = story.Count(len(unfit), "question") + " left out: this run does not show the answer."
+		r.Greeting = story.CountNoun(len(unfit), "question") + " left out: this run does not show the answer."
 	}
 	return r
 }
@@ -47,22 +47,22 @@ var ErrInterrupted = errors.New("interrupted")
 
 // RunEventLoop runs the UI until the user quits. It passes each input event to on, and calls show to draw. It returns
 // ErrInterrupted if a signal arrives.
-func Drive[Event any](c *Cockpit, events <-chan Event, told <-chan os.Signal, on func(Event), show func()) error {
+func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.Signal, on func(Event), show func()) error {
 	c.redraw = show
 	var began, pressed time.Time // when the last frame began, and when the last input event arrived
 	late := func() bool { return len(events) > 0 || time.Since(began) > frameTime }
-	for prepared := false; !c.over; {
+	for prepared := false; !c.quitting; {
 		show()
 		var next <-chan time.Time
 		switch {
 		case c.clients != nil: // serve real clients between frames
-			c.serve(map[bool]time.Duration{true: 2 * frameTime, false: frameTime}[prepared],
+			c.serveClients(map[bool]time.Duration{true: 2 * frameTime, false: frameTime}[prepared],
 				func() bool { return len(events) > 0 })
 			next = time.After(0)
-		case c.moving():
+		case c.isTimeAdvancing():
 			next = time.After(frameTime - time.Since(began))
 		case prepared: // idle: the screen changes only after an input event
-		case c.at < c.session.Now():
+		case c.viewTime < c.session.Now():
 			const looking = 300 * time.Millisecond // A heuristic: longer than the gap between key presses while scrubbing through time.
 			next = time.After(looking - time.Since(pressed))
 		default:
@@ -71,57 +71,57 @@ func Drive[Event any](c *Cockpit, events <-chan Event, told <-chan os.Signal, on
 		select {
 		case e := <-events:
 			on(e)
-			for len(events) > 0 && !c.over { // handle all queued events before redrawing
+			for len(events) > 0 && !c.quitting { // handle all queued events before redrawing
 				on(<-events)
 			}
 			prepared, pressed = false, time.Now()
-		case <-told:
+		case <-signals:
 			return ErrInterrupted
 		case <-next:
 			last := began
 			began = time.Now()
-			c.Pass(min(began.Sub(last), 3*frameTime), func() bool { return time.Since(began) > frameTime/2 })
-			c.session.Running = c.moving()
-			prepared = c.session.Prepare(c.at, late)
+			c.Advance(min(began.Sub(last), 3*frameTime), func() bool { return time.Since(began) > frameTime/2 })
+			c.session.Running = c.isTimeAdvancing()
+			prepared = c.session.Prepare(c.viewTime, late)
 		}
 	}
 	return nil
 }
 
 // HasQuit reports whether the user has quit.
-func (c *Cockpit) Over() bool { return c.over }
+func (c *Cockpit) HasQuit() bool { return c.quitting }
 
 // Mouse handles a wheel event ("up" or "down"), or a click if wheel is "". During text input, only the key hints in the
 // footer are clickable.
 func (c *Cockpit) Mouse(x, y int, wheel string) {
 	switch {
-	case c.typing != "" && (y < c.height-1 || wheel != ""):
+	case c.inputMode != "" && (y < c.height-1 || wheel != ""):
 	case wheel != "":
 		c.Key(wheel)
 		for i := 0; i < 2 && c.page != nil && c.page.selected() == nil; i++ { // plain text scrolls three lines per wheel step
 			c.Key(wheel)
 		}
 	default:
-		within := func(s spot) bool { return x >= s.x && x < s.x+s.width && y >= s.y && y < s.y+s.height }
-		if i := slices.IndexFunc(c.spots, within); i >= 0 {
-			c.spots[i].click(x - c.spots[i].x)
+		within := func(s clickArea) bool { return x >= s.x && x < s.x+s.width && y >= s.y && y < s.y+s.height }
+		if i := slices.IndexFunc(c.clickAreas, within); i >= 0 {
+			c.clickAreas[i].click(x - c.clickAreas[i].x)
 		}
 	}
 }
 
 // Span is a run of text with a single tone.
-type Piece struct {
+type Span struct {
 	Tone story.Tone
 	Text string
 }
 
 // RenderSpans draws the current state and returns each screen line as spans.
-func (c *Cockpit) Pieces(width, height int) (lines [][]Piece) {
+func (c *Cockpit) RenderSpans(width, height int) (lines [][]Span) {
 	for row := range slices.Chunk(c.draw(width, height).cells, width) {
-		var line []Piece
+		var line []Span
 		for _, cell := range row {
 			if len(line) == 0 || line[len(line)-1].Tone != cell.tone {
-				line = append(line, Piece{Tone: cell.tone})
+				line = append(line, Span{Tone: cell.tone})
 			}
 			line[len(line)-1].Text += cell.char
 		}
@@ -131,23 +131,23 @@ func (c *Cockpit) Pieces(width, height int) (lines [][]Piece) {
 }
 
 // TakeClipboard returns and clears the text that was copied since the last call, or "" if there is none.
-func (c *Cockpit) Copied() (text string) {
-	text, c.copied = c.copied, ""
+func (c *Cockpit) TakeClipboard() (text string) {
+	text, c.clipboard = c.clipboard, ""
 	return text
 }
 
 // Type runs a command, regardless of the current view.
 func (c *Cockpit) Type(command string) {
-	c.page, c.typing = nil, ""
+	c.page, c.inputMode = nil, ""
 	c.Paste(command)
 	c.Key("enter")
 }
 
 // Link returns the link to the moment shown, as copied by the m key.
-func (c *Cockpit) Link() string { return c.session.Link(c.at) }
+func (c *Cockpit) Link() string { return c.session.Link(c.viewTime) }
 
 // IsIdle reports whether time is paused and no command is running.
-func (c *Cockpit) Still() bool { return !c.moving() }
+func (c *Cockpit) IsIdle() bool { return !c.isTimeAdvancing() }
 
 // Close ends the UI as if the user had quit.
-func (c *Cockpit) Leave() { c.over = true }
+func (c *Cockpit) Close() { c.quitting = true }

@@ -20,34 +20,34 @@ func TestLongNamesOfMachinesStayDistinct(t *testing.T) {
 		machines = append(machines, truth.Machine{Name: name})
 	}
 	require.Equal(t, "worker-1 gke-..c9e7a-x1k2 gke-..c9e7a-p9qz gke-..c9e7b-p9qz ip-..10-0-12-34 ip-..10-0-13-34",
-		nicknames(machines).Replace(strings.Join(names, " ")))
-	require.Equal(t, names[1], nicknames(machines[:1]).Replace(names[1]))
+		newNameShortener(machines).Replace(strings.Join(names, " ")))
+	require.Equal(t, names[1], newNameShortener(machines[:1]).Replace(names[1]))
 	parts := []truth.Machine{{Name: "prod-frontend-node-1"}, {Name: "prod-backend-node-1"}}
 	require.Equal(t, "prod-..tend-node-1 prod-..kend-node-1",
-		nicknames(parts).Replace("prod-frontend-node-1 prod-backend-node-1"))
+		newNameShortener(parts).Replace("prod-frontend-node-1 prod-backend-node-1"))
 }
 
 // Many workers are collapsed into one row per zone, which shows how many have problems now and had them earlier.
 func TestManyWorkersAreFoldedByZone(t *testing.T) {
-	f := &frame{at: 100, rows: []*row{{name: "cp-1"}}}
-	run := &story.Run{}
-	for i := range crowd + 1 {
+	f := &frame{at: 100, rows: []*overviewRow{{name: "cp-1"}}}
+	run := &story.RunRecord{}
+	for i := range maxWorkerRows + 1 {
 		name := string(rune('a' + i))
-		r := &row{name: name, machine: true, group: "zone " + string(rune('a'+i%2))}
+		r := &overviewRow{name: name, isMachine: true, group: "zone " + string(rune('a'+i%2))}
 		run.Changes = append(run.Changes, story.Change{Kind: story.PowerChange, Name: name, State: story.MachineUp})
 		if i <= 2 {
 			run.Changes[i].State = story.MachineDown
-			r.wrong, r.strip = true, []segment{{from: 40, to: 100, text: []string{"OFF"}}}
+			r.unhealthy, r.segments = true, []segment{{from: 40, to: 100, text: []string{"OFF"}}}
 		}
 		f.rows = append(f.rows, r)
 	}
 	f.states = run.States()
-	f.fold()
-	folded := f.folded
+	f.collapseWorkers()
+	folded := f.collapsedRows
 	require.Len(t, folded, 3)
 	require.Equal(t, "zone a: 13 nodes, 2 in trouble", folded[1].name+": "+folded[1].state)
-	require.Equal(t, []segment{{from: 40, to: 100, text: []string{"2 in trouble", "2"}}}, folded[1].strip)
-	f.rows = f.rows[:crowd+1]
-	f.fold()
-	require.Equal(t, f.rows, f.folded)
+	require.Equal(t, []segment{{from: 40, to: 100, text: []string{"2 in trouble", "2"}}}, folded[1].segments)
+	f.rows = f.rows[:maxWorkerRows+1]
+	f.collapseWorkers()
+	require.Equal(t, f.rows, f.collapsedRows)
 }

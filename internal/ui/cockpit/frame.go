@@ -19,52 +19,52 @@ import (
 
 // frame is an immutable snapshot of the cluster at one time, prepared for display.
 type frame struct {
-	at       time.Duration    // the time shown
-	effects  []*story.Trouble // user-visible problems, worst first
-	faults   []*story.Trouble // faults of machines
-	headline []string         // variants of the status sentence, from longest to shortest
-	wrong    bool             // the headline reports a problem
-	about    string           // the object that the headline is about; "" for none
-	counts   map[string]count // the counters in the header line: etcd, API, nodes and pods
-	rows     []*row
-	folded   []*row         // like rows, but with each group of workers collapsed into one row if there are many
-	next     []story.Coming // the forecast; entries with the time ongoing are problems that persist at its end
-	forecast bool           // the forecast was simulated before the latest requests of real clients
-	story    []story.Scene
-	opening  []string
-	pods     []*podRow // pods sorted by name, excluding kube-system
+	at              time.Duration            // the time shown
+	effects         []*story.Problem         // user-visible problems, worst first
+	faults          []*story.Problem         // faults of machines
+	headline        []string                 // variants of the status sentence, from longest to shortest
+	unhealthy       bool                     // the headline reports a problem
+	headlineObject  string                   // the object that the headline is about; "" for none
+	counts          map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
+	rows            []*overviewRow
+	collapsedRows   []*overviewRow        // like rows, but with each group of workers collapsed into one row if there are many
+	next            []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
+	forecastIsStale bool                  // the forecast was simulated before the latest requests of real clients
+	scenes          []story.Scene
+	initialState    []string
+	pods            []*podRow // pods sorted by name, excluding kube-system
 
-	short    func(text string) string // abbreviates long machine names
-	run      *story.Run               // the run up to the time shown
-	whole    *story.Run               // the run including its simulated future, if available
-	machines []truth.Machine          // the machines as they were at the start, excluding the admin machine
-	now      sim.Time
-	history  *history.History
-	etcd     truth.Etcd
-	states   *story.States
-	drill    *session.Drill // nil unless the session is a drill
+	shortenNames func(text string) string // abbreviates long machine names
+	run          *story.RunRecord         // the run up to the time shown
+	fullRun      *story.RunRecord         // the run including its simulated future, if available
+	machines     []truth.Machine          // the machines as they were at the start, excluding the admin machine
+	now          sim.Time
+	history      *history.History
+	etcd         truth.Etcd
+	states       *story.States
+	drill        *session.Drill // nil unless the session is a drill
 }
 
 // headerCounter is a ready/total counter in the header line, such as "nodes 6/7".
-type count struct {
-	text  string
-	wrong bool
+type headerCounter struct {
+	text      string
+	unhealthy bool
 }
 
 // podRow holds a pod's status as kubectl shows it, and its true state.
 type podRow struct {
 	*story.PodLife
-	status string // for example "1/1 Running"
-	really string
-	ready  bool // the pod can serve requests
+	status    string // for example "1/1 Running"
+	trueState string
+	ready     bool // the pod can serve requests
 }
 
 // newFrame returns the frame of a run at the given time. If the run extends beyond that time, the frame includes a
 // forecast.
-func newFrame(whole *story.Run, at time.Duration, drill *session.Drill) *frame {
+func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *frame {
 	run := whole.Until(at)
-	f := &frame{at: at, run: run, whole: whole, now: run.Start.Add(at), history: run.History, drill: drill,
-		states: run.States(), story: story.Tell(run), opening: story.Opening(run), counts: map[string]count{}}
+	f := &frame{at: at, run: run, fullRun: whole, now: run.Start.Add(at), history: run.History, drill: drill,
+		states: run.States(), scenes: story.BuildScenes(run), initialState: story.DescribeInitialState(run), counts: map[string]headerCounter{}}
 	f.machines = slices.DeleteFunc(slices.Clone(run.Before.Machines), func(m truth.Machine) bool {
 		return m.Name == spec.Admin
 	})
@@ -73,11 +73,11 @@ func newFrame(whole *story.Run, at time.Duration, drill *session.Drill) *frame {
 	f.addMachines()
 	f.addWorkloads()
 	f.addProbes()
-	f.count()
-	f.effects, f.faults = story.Troubles(run, whole, !drill.Hides())
-	f.expect()
+	f.computeCounters()
+	f.effects, f.faults = story.Diagnose(run, whole, !drill.HidesCauses())
+	f.buildForecast()
 	f.writeHeadline()
-	f.fold()
+	f.collapseWorkers()
 	return f
 }
 
@@ -91,39 +91,39 @@ func (f *frame) state(kind story.ChangeKind, name string) story.State {
 	return f.current(kind, name).State
 }
 
-func (f *frame) on(machine string) bool {
+func (f *frame) isOn(machine string) bool {
 	return f.state(story.PowerChange, machine) == story.MachineUp
 }
 
 // namesInState returns the sorted names of the machines or nodes that are in one of the given states.
-func (f *frame) those(kind story.ChangeKind, states ...story.State) []string {
-	return f.states.Those(kind, states...)
+func (f *frame) namesInState(kind story.ChangeKind, states ...story.State) []string {
+	return f.states.NamesInState(kind, states...)
 }
 
 // elapsed converts a trace time to the time since the scenario started.
-func (f *frame) time(t sim.Time) time.Duration { return max(t.Sub(f.run.Start), 0) }
+func (f *frame) elapsed(t sim.Time) time.Duration { return max(t.Sub(f.run.Start), 0) }
 
-func short(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
+func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
-func system(p *story.PodLife) bool { return strings.HasPrefix(p.Name, "pod/kube-system/") }
+func isSystemPod(p *story.PodLife) bool { return strings.HasPrefix(p.Name, "pod/kube-system/") }
 
 func (f *frame) addPods() {
 	for _, p := range f.run.Pods {
 		parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 		pod, _ := f.history.Object(api.Pods, parts[1], parts[2], f.now).(*corev1.Pod)
-		if pod == nil || !p.There() || system(p) {
+		if pod == nil || !p.There() || isSystemPod(p) {
 			continue
 		}
-		now, really := p.States[len(p.States)-1], f.really(pod)
-		running := number(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
-		f.pods = append(f.pods, &podRow{PodLife: p, really: really, ready: now.Ready && really != "OFF",
-			status: ratio(running, len(pod.Spec.Containers)) + " " + now.Status})
+		now, really := p.States[len(p.States)-1], f.truePodState(pod)
+		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
+		f.pods = append(f.pods, &podRow{PodLife: p, trueState: really, ready: now.Ready && really != "OFF",
+			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})
 	}
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // countFunc returns the number of elements for which fits returns true.
-func number[T any](all []T, fits func(T) bool) (n int) {
+func countFunc[T any](all []T, fits func(T) bool) (n int) {
 	for _, e := range all {
 		if fits(e) {
 			n++
@@ -133,8 +133,8 @@ func number[T any](all []T, fits func(T) bool) (n int) {
 }
 
 // truePodState returns the true state of a pod. Its machine may be off even though the API shows it as Running.
-func (f *frame) really(pod *corev1.Pod) string {
-	if !f.states.Back(api.EventName(pod), pod.Spec.NodeName, f.now) {
+func (f *frame) truePodState(pod *corev1.Pod) string {
+	if !f.states.ContainersRunning(api.EventName(pod), pod.Spec.NodeName, f.now) {
 		return "OFF"
 	}
 	if f.states.Evicted(api.EventName(pod)) {
@@ -144,20 +144,20 @@ func (f *frame) really(pod *corev1.Pod) string {
 	return map[bool]string{true: "runs"}[slices.ContainsFunc(pod.Status.ContainerStatuses, runs)]
 }
 
-func (f *frame) count() {
+func (f *frame) computeCounters() {
 	add := func(what string, is, want int, wrong bool) {
 		wrong = wrong || is < want
-		f.counts[what] = count{what + " " + ratio(is, want) + map[bool]string{true: " !"}[wrong], wrong}
+		f.counts[what] = headerCounter{what + " " + formatRatio(is, want) + map[bool]string{true: " !"}[wrong], wrong}
 	}
 	voters, all := f.states.Voters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")
-	servers := f.those(story.APIServerChange, story.APIServerReady)
-	add("API", len(servers), len(f.those(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
-	nodes := f.those(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
-	add("nodes", len(f.those(story.NodeChange, story.NodeReady)), len(nodes), false)
-	add("pods", number(f.pods, func(p *podRow) bool { return p.ready && !p.Left() }),
-		number(f.pods, func(p *podRow) bool { return !p.Left() }), false)
+	servers := f.namesInState(story.APIServerChange, story.APIServerReady)
+	add("API", len(servers), len(f.namesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
+	nodes := f.namesInState(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
+	add("nodes", len(f.namesInState(story.NodeChange, story.NodeReady)), len(nodes), false)
+	add("pods", countFunc(f.pods, func(p *podRow) bool { return p.ready && !p.IsRetired() }),
+		countFunc(f.pods, func(p *podRow) bool { return !p.IsRetired() }), false)
 	if len(servers) == 0 { // node status is unavailable without an API server
-		f.counts["nodes"] = count{"nodes ?", true}
+		f.counts["nodes"] = headerCounter{"nodes ?", true}
 	}
 }

@@ -20,27 +20,27 @@ import (
 )
 
 // overviewRow is a machine, a workload or a probe in the overview.
-type row struct {
+type overviewRow struct {
 	name, zone string
 	object     string   // the object that why and describe act on
-	opens      []string // arguments of the view that Enter opens
-	itself     string   // the workload, such as deployment/default/web; object is then one of its pods
-	machine    bool
+	viewArgs   []string // arguments of the view that Enter opens
+	workload   string   // the workload, such as deployment/default/web; object is then one of its pods
+	isMachine  bool
 	processes  []string              // a machine's processes at the start of the run
 	group      string                // the worker group, such as "zone a"; "" for other rows
 	probe      *runner.TrafficResult // nil unless the row is a probe
-	strip      []segment
+	segments   []segment
 	state      string // description of the current state
-	wide       string // a more detailed state for wide screens; "" to use state
+	wideState  string // a more detailed state for wide screens; "" to use state
 	pods       string // pod names, shown on wide screens
-	wrong      bool
+	unhealthy  bool
 	rank       int // rows with the lowest rank are kept when not all fit
 }
 
 // Row priorities for when not all rows fit, highest first.
 const (
 	rankSelected = iota
-	rankWrong
+	rankUnhealthy
 	rankControl
 	rankProbe
 	rankWorkload
@@ -50,31 +50,31 @@ const (
 
 // segment is an interval in which a row had a problem.
 type segment struct {
-	from, to time.Duration
-	text     []string      // label variants, longest first
-	part     *runner.Spell // a partial outage to draw as a failure-rate chart; if nil, text is drawn
+	from, to      time.Duration
+	text          []string       // label variants, longest first
+	partialOutage *runner.Outage // a partial outage to draw as a failure-rate chart; if nil, text is drawn
 }
 
 // setProblem ends the row's current problem at time t and starts a new one, unless it is the same. Without text, no new
 // problem starts.
-func (r *row) turns(t, end time.Duration, text ...string) {
-	if n := len(r.strip) - 1; n >= 0 && r.strip[n].to == end {
-		if slices.Equal(r.strip[n].text, text) {
+func (r *overviewRow) setProblem(t, end time.Duration, text ...string) {
+	if n := len(r.segments) - 1; n >= 0 && r.segments[n].to == end {
+		if slices.Equal(r.segments[n].text, text) {
 			return
 		}
-		if r.strip[n].to = t; r.strip[n].from == t {
-			r.strip = r.strip[:n]
+		if r.segments[n].to = t; r.segments[n].from == t {
+			r.segments = r.segments[:n]
 		}
 	}
 	if len(text) > 0 && t < end {
-		r.strip = append(r.strip, segment{from: t, to: end, text: text})
+		r.segments = append(r.segments, segment{from: t, to: end, text: text})
 	}
 }
 
 // problemAt returns the row's problem at time t, or nil.
-func (r *row) during(t time.Duration) *segment {
-	if i := slices.IndexFunc(r.strip, func(s segment) bool { return s.from <= t && t < s.to }); i >= 0 {
-		return &r.strip[i]
+func (r *overviewRow) problemAt(t time.Duration) *segment {
+	if i := slices.IndexFunc(r.segments, func(s segment) bool { return s.from <= t && t < s.to }); i >= 0 {
+		return &r.segments[i]
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (r *row) during(t time.Duration) *segment {
 func (f *frame) addMachines() {
 	pods, changes := map[string][]*podRow{}, map[string][]story.Change{} // both keyed by machine name
 	for _, p := range f.pods {
-		if !p.Left() {
+		if !p.IsRetired() {
 			pods[p.Node] = append(pods[p.Node], p)
 		}
 	}
@@ -92,24 +92,24 @@ func (f *frame) addMachines() {
 		}
 	}
 	for _, m := range f.machines {
-		r := &row{name: m.Name, zone: m.Zone, machine: true, object: "machine/" + m.Name, processes: m.Processes}
+		r := &overviewRow{name: m.Name, zone: m.Zone, isMachine: true, object: "machine/" + m.Name, processes: m.Processes}
 		var now machineStatus
 		for _, c := range changes[m.Name] {
 			now.apply(c)
-			r.turns(f.time(c.T), f.at, now.problem()...)
+			r.setProblem(f.elapsed(c.T), f.at, now.problem()...)
 		}
 		if now.node != story.NoState {
-			r.object, r.opens = "node/"+m.Name, []string{"pods", "--field-selector", onNode + m.Name}
+			r.object, r.viewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
 		}
-		ready, counts, names := number(pods[m.Name], func(p *podRow) bool { return p.ready }), "", []string(nil)
+		ready, counts, names := countFunc(pods[m.Name], func(p *podRow) bool { return p.ready }), "", []string(nil)
 		for _, p := range pods[m.Name] {
-			names = append(names, p.Nick())
-			counts = ratio(ready, len(names))
+			names = append(names, p.ShortName())
+			counts = formatRatio(ready, len(names))
 		}
 		lost := now.notReady()
-		fault := briefly(story.FaultLabel(now.faults...))
-		r.rank, r.state, r.wide = f.serves(m)
-		r.wrong = ready < len(names) || !f.on(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
+		fault := shortFaultLabel(story.FaultLabel(now.faults...))
+		r.rank, r.state, r.wideState = f.describeRole(m)
+		r.unhealthy = ready < len(names) || !f.isOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.rank == rankControl && f.etcd.Leader == ""
 		if r.rank == rankWorker {
 			if r.group = "workers"; m.Zone != "" {
@@ -117,14 +117,14 @@ func (f *frame) addMachines() {
 			}
 		}
 		switch {
-		case !f.on(m.Name):
-			r.state, r.wide, fault = "off", "", ""
+		case !f.isOn(m.Name):
+			r.state, r.wideState, fault = "off", "", ""
 		case r.rank == rankWorker && counts == "":
 			r.state = map[bool]string{true: "NotReady", false: "no pods"}[lost]
-		case r.wide != "":
-			r.wide = joined(fault, r.wide)
+		case r.wideState != "":
+			r.wideState = joinNonEmpty(fault, r.wideState)
 		}
-		r.state, r.pods = joined(fault, r.state, counts), strings.Join(names, " ")
+		r.state, r.pods = joinNonEmpty(fault, r.state, counts), strings.Join(names, " ")
 		f.rows = append(f.rows, r)
 	}
 }
@@ -177,24 +177,24 @@ func (s *machineStatus) problem() []string {
 	case s.apiServer == story.APIServerNotReady:
 		forms = []string{"API not ready", "no API"}
 	case len(s.faults) > 0:
-		return []string{fault, briefly(fault), "FAULT"}
+		return []string{fault, shortFaultLabel(fault), "FAULT"}
 	}
 	if len(s.faults) == 0 {
 		return forms
 	}
-	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + briefly(fault)}, forms...)
+	return append([]string{forms[0] + ", " + fault, forms[0] + ", " + shortFaultLabel(fault)}, forms...)
 }
 
 // shortFaultLabel shortens the label of a fault to its first two words, such as "cut off" or "slow disk".
-func briefly(fault string) string {
+func shortFaultLabel(fault string) string {
 	words := strings.Fields(fault)
 	return strings.TrimSuffix(strings.Join(words[:min(len(words), 2)], " "), ":")
 }
 
-func ratio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
+func formatRatio(is, want int) string { return fmt.Sprintf("%d/%d", is, want) }
 
 // etcdDownLabel is the state shown for a machine whose etcd member is not running.
-const noMember = "etcd is down"
+const etcdDownLabel = "etcd is down"
 
 // etcdDownOn reports whether a machine has an etcd member that is not running.
 func (f *frame) etcdDownOn(machine string) bool {
@@ -203,21 +203,21 @@ func (f *frame) etcdDownOn(machine string) bool {
 
 // describeRole returns a machine's row priority, its role, and a more detailed role for wide screens. For a worker both
 // texts are empty, because its row shows its pods.
-func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
+func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string) {
 	if f.state(story.APIServerChange, machine.Name) != story.NoState {
-		is = "control plane"
+		role = "control plane"
 	}
 	for _, m := range f.etcd.Members {
 		if m.Machine != machine.Name {
 			continue
 		}
-		if is = cmp.Or(is, "etcd"); !m.Up {
-			return rankControl, noMember, noMember
+		if role = cmp.Or(role, "etcd"); !m.Up {
+			return rankControl, etcdDownLabel, etcdDownLabel
 		}
 		does := map[bool]string{true: "LEADER", false: m.Role}[m.Name == f.etcd.Leader]
 		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", does, m.Term, m.Commit)
 		if f.etcd.Leader == "" {
-			is = "no leader"
+			role = "no leader"
 		}
 	}
 	var leads []string
@@ -227,18 +227,18 @@ func (f *frame) serves(machine truth.Machine) (rank int, is, wide string) {
 		}
 	}
 	if len(leads) > 0 {
-		is = "leads " + strings.Join(leads, ", ")
+		role = "leads " + strings.Join(leads, ", ")
 		if others := slices.DeleteFunc(leads, func(l string) bool { return l == "etcd" }); len(others) > 0 {
-			wide = joined(wide, "+ "+strings.Join(others, ", "))
+			wide = joinNonEmpty(wide, "+ "+strings.Join(others, ", "))
 		}
 	}
 	hasAddress := len(f.current(story.AddressChange, machine.Name).Addresses) > 0
 	switch balances := slices.Contains(machine.Processes, "haproxy"); {
-	case is != "" && hasAddress:
-		is = strings.Replace("address, "+is, "address, control plane", "has the address", 1)
-		return rankControl, is, joined(wide, "has the shared address")
-	case is != "":
-		return rankControl, is, wide
+	case role != "" && hasAddress:
+		role = strings.Replace("address, "+role, "address, control plane", "has the address", 1)
+		return rankControl, role, joinNonEmpty(wide, "has the shared address")
+	case role != "":
+		return rankControl, role, wide
 	case f.state(story.NodeChange, machine.Name) != story.NoState:
 		return rankWorker, "", ""
 	case !balances:
@@ -256,46 +256,46 @@ func (f *frame) addWorkloads() {
 	families := map[string][]*story.PodLife{} // pods by namespace/name of their workload
 	for _, p := range f.run.Pods {
 		kind, _, _ := strings.Cut(p.Owner, "/")
-		if system(p) || kind == "job" || kind == "" || kind == "node" {
+		if isSystemPod(p) || kind == "job" || kind == "" || kind == "node" {
 			continue
 		}
-		key := strings.Split(p.Name, "/")[1] + "/" + p.Family()
+		key := strings.Split(p.Name, "/")[1] + "/" + p.TopLevelWorkload()
 		families[key] = append(families[key], p)
 	}
 	for _, key := range slices.Sorted(maps.Keys(families)) {
 		namespace, name, _ := strings.Cut(key, "/")
 		pods := families[key]
-		r := &row{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, rank: rankWorkload}
+		r := &overviewRow{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, rank: rankWorkload}
 		for _, p := range pods {
-			if p.There() && !p.Leaving() {
+			if p.There() && !p.IsTerminating() {
 				r.object = p.Name
 			}
 		}
-		workload := f.workload(pods[0].Owner, namespace, name, f.now)
+		workload := f.workloadAt(pods[0].Owner, namespace, name, f.now)
 		if workload != nil {
-			selector, _, _ := story.PartsOf(workload)
-			r.itself = api.EventName(workload)
-			r.opens = []string{"pods", "-n", namespace, "-l", strings.ReplaceAll(metav1.FormatLabelSelector(selector), " ", "")}
+			selector, _, _ := story.WorkloadSpec(workload)
+			r.workload = api.EventName(workload)
+			r.viewArgs = []string{"pods", "-n", namespace, "-l", strings.ReplaceAll(metav1.FormatLabelSelector(selector), " ", "")}
 		}
-		steps := f.states.Tallies(pods)
+		steps := f.states.PodCounts(pods)
 		last := steps[len(steps)-1]
 		last.T = f.now // the replica count may have changed since the last pod event
 		for _, is := range append(steps, last) {
-			wanted, dead := is.There, is.Ready-is.Alive
-			if then := f.workload(pods[0].Owner, namespace, name, is.T); then != nil {
-				_, _, wanted = story.PartsOf(then)
+			wanted, dead := is.There, is.Ready-is.Serving
+			if then := f.workloadAt(pods[0].Owner, namespace, name, is.T); then != nil {
+				_, _, wanted = story.WorkloadSpec(then)
 				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
 					wanted = max(wanted, is.There)
 				}
 			}
 			var text []string
-			if r.wrong = is.Alive < wanted; dead > 0 {
-				text = []string{fmt.Sprintf("%s, %d dead", ratio(is.Ready, wanted), dead), fmt.Sprintf("%d dead", dead)}
-			} else if r.wrong {
-				text = []string{ratio(is.Ready, wanted)}
+			if r.unhealthy = is.Serving < wanted; dead > 0 {
+				text = []string{fmt.Sprintf("%s, %d dead", formatRatio(is.Ready, wanted), dead), fmt.Sprintf("%d dead", dead)}
+			} else if r.unhealthy {
+				text = []string{formatRatio(is.Ready, wanted)}
 			}
-			r.turns(f.time(is.T), f.at, text...)
-			if r.state = ratio(is.Alive, wanted); wanted == 0 && workload == nil {
+			r.setProblem(f.elapsed(is.T), f.at, text...)
+			if r.state = formatRatio(is.Serving, wanted); wanted == 0 && workload == nil {
 				r.state = "deleted"
 			}
 		}
@@ -305,7 +305,7 @@ func (f *frame) addWorkloads() {
 
 // workloadAt returns the workload of a pod owner at the given time, preferring the Deployment of a ReplicaSet. It
 // returns nil if the workload does not exist.
-func (f *frame) workload(owner, namespace, name string, at sim.Time) api.Object {
+func (f *frame) workloadAt(owner, namespace, name string, at sim.Time) api.Object {
 	kind, _, _ := strings.Cut(owner, "/")
 	for _, res := range map[string][]*api.Resource{"replicaset": {api.Deployments, api.ReplicaSets},
 		"statefulset": {api.StatefulSets}, "daemonset": {api.DaemonSets}}[kind] {
@@ -319,31 +319,31 @@ func (f *frame) workload(owner, namespace, name string, at sim.Time) api.Object 
 func (f *frame) addProbes() {
 	for i := range f.run.Traffic {
 		t := &f.run.Traffic[i]
-		r := &row{name: t.Name, probe: t, state: "all answered", rank: rankProbe, object: t.Name,
-			opens: []string{"traffic", t.Name}}
-		for _, s := range t.Spells {
+		r := &overviewRow{name: t.Name, probe: t, state: "all answered", rank: rankProbe, object: t.Name,
+			viewArgs: []string{"traffic", t.Name}}
+		for _, s := range t.Outages {
 			now := segment{from: s.From, to: min(s.To, f.at), text: []string{"ALL FAIL", "FAIL"}}
 			if s.Failed < s.Sent {
-				now.text[0], now.part = story.Share(&s)+" FAIL", &s
+				now.text[0], now.partialOutage = story.FailureRate(&s)+" FAIL", &s
 			}
-			r.strip, r.wrong = append(r.strip, now), s.Open
-			switch since, down := s.Down(f.at); {
-			case !s.Open:
+			r.segments, r.unhealthy = append(r.segments, now), s.Ongoing
+			switch since, down := s.TotalSince(f.at); {
+			case !s.Ongoing:
 				r.state = "answered again"
 			case down:
-				r.state = "down " + clock(f.at-since)
+				r.state = "down " + formatClock(f.at-since)
 			default:
-				r.state = story.Share(&s) + " fail for " + clock(f.at-s.From)
+				r.state = story.FailureRate(&s) + " fail for " + formatClock(f.at-s.From)
 			}
 		}
-		for _, silent := range f.run.Silences(t) {
-			r.strip = append(r.strip, segment{from: silent.From, to: silent.To, text: []string{"SILENT"}})
+		for _, silent := range f.run.ProbeGaps(t) {
+			r.segments = append(r.segments, segment{from: silent.From, to: silent.To, text: []string{"SILENT"}})
 			if silent.To >= f.at && f.at > 0 {
 				why := silent.State
 				if silent.Cause == hardware.FaultPoweredOff {
 					why = "is off"
 				}
-				r.wrong = true
+				r.unhealthy = true
 				r.state = "silent: " + t.From + " " + why
 			}
 		}
@@ -353,65 +353,65 @@ func (f *frame) addProbes() {
 
 // rowLines returns the rows as list lines, including the text that filters match. Large worker groups are collapsed
 // unless all is set.
-func (f *frame) lines(all bool) []line {
-	rows := f.folded
+func (f *frame) rowLines(all bool) []screenLine {
+	rows := f.collapsedRows
 	if all {
 		rows = f.rows
 	}
-	var lines []line
+	var lines []screenLine
 	for _, r := range rows {
-		words := []string{r.group, r.zone, r.state, r.wide, r.pods}
-		for _, s := range r.strip {
+		words := []string{r.group, r.zone, r.state, r.wideState, r.pods}
+		for _, s := range r.segments {
 			words = append(words, s.text...)
 		}
-		lines = append(lines, line{row: r, object: fmt.Sprint(r.rank, r.name), text: r.name,
-			long: strings.Join(words, " ")})
+		lines = append(lines, screenLine{row: r, object: fmt.Sprint(r.rank, r.name), text: r.name,
+			fullText: strings.Join(words, " ")})
 	}
 	return lines
 }
 
 // maxWorkerRows is the largest number of workers that get individual rows. A heuristic: more do not fit next to the
 // other rows.
-const crowd = 24
+const maxWorkerRows = 24
 
 // collapseWorkers collapses the workers of each zone into one row if there are many.
-func (f *frame) fold() {
-	groups := map[string][]*row{}
+func (f *frame) collapseWorkers() {
+	groups := map[string][]*overviewRow{}
 	for _, r := range f.rows {
 		groups[r.group] = append(groups[r.group], r)
 	}
-	if f.folded = f.rows; len(f.rows)-len(groups[""]) <= crowd {
+	if f.collapsedRows = f.rows; len(f.rows)-len(groups[""]) <= maxWorkerRows {
 		return
 	}
-	f.folded = nil
+	f.collapsedRows = nil
 	for _, r := range f.rows {
 		if members := groups[r.group]; r.group == "" {
-			f.folded = append(f.folded, r)
+			f.collapsedRows = append(f.collapsedRows, r)
 		} else if members[0] == r {
-			f.folded = append(f.folded, f.together(members))
+			f.collapsedRows = append(f.collapsedRows, f.groupRow(members))
 		}
 	}
 }
 
 // groupRow returns one row for several workers, showing their number and how many had a problem at each time.
-func (f *frame) together(members []*row) *row {
-	g := &row{name: members[0].group, group: members[0].group, zone: members[0].zone, rank: rankWorker,
-		state: story.Count(len(members), "node")}
-	if n := number(members, func(m *row) bool { return m.wrong }); n > 0 {
-		g.wrong, g.state = true, fmt.Sprintf("%s, %d in trouble", g.state, n)
+func (f *frame) groupRow(members []*overviewRow) *overviewRow {
+	g := &overviewRow{name: members[0].group, group: members[0].group, zone: members[0].zone, rank: rankWorker,
+		state: story.CountNoun(len(members), "node")}
+	if n := countFunc(members, func(m *overviewRow) bool { return m.unhealthy }); n > 0 {
+		g.unhealthy, g.state = true, fmt.Sprintf("%s, %d in trouble", g.state, n)
 	}
 	var moments []time.Duration
 	for _, m := range members {
-		for _, s := range m.strip {
+		for _, s := range m.segments {
 			moments = append(moments, s.from, s.to)
 		}
 	}
 	slices.Sort(moments)
 	for _, t := range slices.Compact(moments) {
-		if count := number(members, func(m *row) bool { return m.during(t) != nil }); count > 0 {
-			g.turns(t, f.at, fmt.Sprintf("%d in trouble", count), fmt.Sprint(count))
+		if count := countFunc(members, func(m *overviewRow) bool { return m.problemAt(t) != nil }); count > 0 {
+			g.setProblem(t, f.at, fmt.Sprintf("%d in trouble", count), fmt.Sprint(count))
 		} else {
-			g.turns(t, f.at)
+			g.setProblem(t, f.at)
 		}
 	}
 	return g
@@ -419,7 +419,7 @@ func (f *frame) together(members []*row) *row {
 
 // newNameShortener returns a replacer that abbreviates long machine names to their first word and a suffix just long
 // enough to be unique, as in gke-..9e7a-p9qz.
-func nicknames(machines []truth.Machine) *strings.Replacer {
+func newNameShortener(machines []truth.Machine) *strings.Replacer {
 	const long, longest = 16, 63 // 16 is an estimate of what fits in a row at 80 columns; 63 is the RFC 1123 limit for a host name.
 	machines = slices.Clone(machines)
 	longer := func(a, b truth.Machine) int { return len(b.Name) - len(a.Name) }

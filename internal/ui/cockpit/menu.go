@@ -27,17 +27,17 @@ import (
 )
 
 // openActionMenu opens the menu of commands for the selected row, or for the marked machines.
-func (c *Cockpit) menu() {
-	f, r := c.frame(), c.selected()
+func (c *Cockpit) openActionMenu() {
+	f, r := c.frame(), c.selectedRow()
 	title := r.name
-	template, about := f.commandsFor(r)
-	if one, two := c.marked(); len(one) > 0 {
+	template, about := f.menuFor(r)
+	if one, two := c.markedSides(); len(one) > 0 {
 		marked := slices.Concat(one, two)
 		title, template = strings.Join(marked, ", "), "marked"
-		about = facts{"Names": strings.Join(marked, " "), "Marked": marked, "Here": strings.Join(one, ","),
-			"There": cmp.Or(strings.Join(two, ","), strings.Join(f.outside(one), ","))}
+		about = templateData{"Names": strings.Join(marked, " "), "Marked": marked, "Here": strings.Join(one, ","),
+			"There": cmp.Or(strings.Join(two, ","), strings.Join(f.otherMachines(one), ","))}
 	}
-	commands := entries(f.written(template, about))
+	commands := parseMenu(f.renderTemplate(template, about))
 	if len(commands) == 0 {
 		c.message = "There is no command for this row: choose a machine or a workload with the arrows."
 		return
@@ -46,62 +46,62 @@ func (c *Cockpit) menu() {
 }
 
 // openMenu shows a menu of commands with their descriptions.
-func (c *Cockpit) openMenu(title string, entries []line) {
-	c.page = &page{title: title, back: c.page, keys: "menu", look: func(_ *frame, width int) []line {
-		return aligned(slices.Clone(entries), width)
+func (c *Cockpit) openMenu(title string, entries []screenLine) {
+	c.page = &page{title: title, parent: c.page, keyContext: "menu", render: func(_ *frame, width int) []screenLine {
+		return alignColumns(slices.Clone(entries), width)
 	}}
 }
 
 // submenuSuffix marks a menu entry that opens a submenu.
-const more = " ..."
+const submenuSuffix = " ..."
 
 // pickMenuEntry runs the selected menu command or opens its submenu. Tab copies the command to the prompt instead.
-func (c *Cockpit) pick(key string) {
+func (c *Cockpit) pickMenuEntry(key string) {
 	switch e := c.page.selected(); {
 	case e == nil: // no entry matches the filter
-	case e.act != nil:
-		e.act()
-	case len(e.more) > 0:
-		c.openMenu(c.page.title+": "+strings.TrimSuffix(e.object, more), e.more)
+	case e.action != nil:
+		e.action()
+	case len(e.submenu) > 0:
+		c.openMenu(c.page.title+": "+strings.TrimSuffix(e.object, submenuSuffix), e.submenu)
 	case key == "tab":
 		c.page = nil
-		c.ask(e.object)
+		c.openPrompt(e.object)
 	default:
-		c.marks, c.page = map[string]int{}, nil
-		c.act(c.atHome(e.object))
+		c.partitionSides, c.page = map[string]int{}, nil
+		c.runCommand(c.onAdminMachine(e.object))
 	}
 }
 
 // onAdminMachine wraps kubectl and etcdctl commands in ssh, so that they run on the admin machine even if the prompt is
 // on another one.
-func (c *Cockpit) atHome(command string) string {
-	machine, _, elsewhere := strings.Cut(c.session.Place(), ":")
+func (c *Cockpit) onAdminMachine(command string) string {
+	machine, _, elsewhere := strings.Cut(c.session.PromptLocation(), ":")
 	program, _, _ := strings.Cut(command, " ")
 	if !elsewhere || machine == "admin" || program != "kubectl" && program != "etcdctl" {
 		return command
 	}
-	return "ssh admin " + printable.Quoted(command)
+	return "ssh admin " + printable.ShellQuote(command)
 }
 
 // cyclePartitionSide moves the selected machine to side 1 of a network partition, then to side 2, then to neither.
-func (c *Cockpit) mark() {
-	r := c.selected()
-	if !r.machine {
+func (c *Cockpit) cyclePartitionSide() {
+	r := c.selectedRow()
+	if !r.isMachine {
 		c.message = "x marks machines: choose one with the arrows"
 		return
 	}
-	side := (c.marks[r.name] + 1) % 3
-	c.marks[r.name] = side
+	side := (c.partitionSides[r.name] + 1) % 3
+	c.partitionSides[r.name] = side
 	c.message = r.name + []string{" is on no side now",
 		" is on side 1 (x: side 2). b separates the sides or breaks them all.",
 		" is on side 2 (x: no side). b separates the sides or breaks them all."}[side]
 }
 
 // markedSides returns the marked machines of each side. If only one side has any, it is returned first.
-func (c *Cockpit) marked() (one, two []string) {
+func (c *Cockpit) markedSides() (one, two []string) {
 	var sides [3][]string
 	for _, m := range c.frame().machines {
-		sides[c.marks[m.Name]] = append(sides[c.marks[m.Name]], m.Name)
+		sides[c.partitionSides[m.Name]] = append(sides[c.partitionSides[m.Name]], m.Name)
 	}
 	if len(sides[1]) == 0 {
 		return sides[2], nil
@@ -110,21 +110,21 @@ func (c *Cockpit) marked() (one, two []string) {
 }
 
 //go:embed *.txt
-var texts embed.FS // read-only
+var templateFS embed.FS // read-only
 
 // templateData is the input of the templates in menus.txt and views.txt.
-type facts map[string]any
+type templateData map[string]any
 
 // renderTemplate renders the named menu or view template and returns its lines.
-func (f *frame) written(name string, about facts) []string {
+func (f *frame) renderTemplate(name string, about templateData) []string {
 	var out strings.Builder
-	t := template.New("").Funcs(story.Asked).Funcs(template.FuncMap{"acted": (*session.Session).Acted,
+	t := template.New("").Funcs(story.TemplateFuncs).Funcs(template.FuncMap{"acted": (*session.Session).UserIntervened,
 		"differences": (*session.Session).Differences,
-		"expected":    (*session.Session).Expectations, "faults": faults, "now": f.faultsNow, "clock": clock,
+		"expected":    (*session.Session).Expectations, "faults": faultMenuLines, "now": f.applicableFaults, "clock": formatClock,
 		"first": story.FirstLine, "bytes": func(n int64) string { return humanize.Bytes(uint64(n)) },
 		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
 		"join":    func(names []string) string { return strings.Join(names, ", ") },
-		"reasons": story.Reasons, "sends": story.Sends,
+		"reasons": story.FailureReasons, "sends": story.DescribeProbe,
 		"member": func(machine string) string { // returns the object that ksim why should explain for a machine's etcd member
 			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
 		},
@@ -133,14 +133,14 @@ func (f *frame) written(name string, about facts) []string {
 			if t >= f.at {
 				return "now"
 			}
-			return clock(t)
+			return formatClock(t)
 		}})
-	if err := template.Must(t.ParseFS(texts, "menus.txt", "views.txt")).ExecuteTemplate(&out, name, about); err != nil {
+	if err := template.Must(t.ParseFS(templateFS, "menus.txt", "views.txt")).ExecuteTemplate(&out, name, about); err != nil {
 		panic(err) // The templates are embedded, so an error is a bug in ksim.
 	}
 	return slices.DeleteFunc(linesOf(out.String()), func(text string) bool {
 		words := strings.Fields(strings.TrimLeft(text, "- "))
-		return len(words) == 0 || f.drill.Hides() && words[0] == "fault" && !drill.Allows(words[1])
+		return len(words) == 0 || f.drill.HidesCauses() && words[0] == "fault" && !drill.Allows(words[1])
 	})
 }
 
@@ -153,20 +153,20 @@ func (f *frame) systemPod(name string) (object string) {
 }
 
 // parseMenu parses the lines of a rendered menu. Empty headings and submenus are dropped.
-func entries(lines []string) (all []line) {
+func parseMenu(lines []string) (all []screenLine) {
 	var inside []string
 	for _, text := range slices.Backward(lines) {
 		if rest, deeper := strings.CutPrefix(text, "- "); deeper {
 			inside = append([]string{rest}, inside...)
 			continue
 		}
-		e := line{tone: strong, text: text}
+		e := screenLine{tone: toneStrong, text: text}
 		if command, does, ok := strings.Cut(text, "  # "); ok {
-			e = line{object: command, cells: []string{command, does}, more: entries(inside)}
+			e = screenLine{object: command, cells: []string{command, does}, submenu: parseMenu(inside)}
 		}
 		inside = nil
 		if !e.selectable() && (len(all) == 0 || !all[len(all)-1].selectable()) ||
-			strings.HasSuffix(e.object, more) && len(e.more) == 0 {
+			strings.HasSuffix(e.object, submenuSuffix) && len(e.submenu) == 0 {
 			continue
 		}
 		all = append(all, e)
@@ -177,7 +177,7 @@ func entries(lines []string) (all []line) {
 
 // faultMenuLines returns menu lines for the given fault verbs on the targets, with the descriptions from "fault
 // --help". An empty verbs string selects all.
-func faults(verbs string, targets ...string) string {
+func faultMenuLines(verbs string, targets ...string) string {
 	var lines strings.Builder
 	for _, s := range shell.FaultsOn(targets...) {
 		if verbs == "" || slices.Contains(strings.Fields(verbs), strings.Fields(s.Command)[1]) {
@@ -189,11 +189,11 @@ func faults(verbs string, targets ...string) string {
 
 // applicableFaults returns menu lines for the faults that would have an effect on a target, given the current state of
 // its machines.
-func (f *frame) faultsNow(target string, machines []string) string {
+func (f *frame) applicableFaults(target string, machines []string) string {
 	var anyOn, anyOff, anyFault bool
 	for _, m := range machines {
-		anyOn = anyOn || f.on(m)
-		anyOff = anyOff || !f.on(m)
+		anyOn = anyOn || f.isOn(m)
+		anyOff = anyOff || !f.isOn(m)
 		anyFault = anyFault || len(f.current(story.FaultChange, m).Faults) > 0
 	}
 	var verbs []string
@@ -212,35 +212,35 @@ func (f *frame) faultsNow(target string, machines []string) string {
 			verbs = append(verbs, verb)
 		}
 	}
-	return faults(strings.Join(verbs, " "), target)
+	return faultMenuLines(strings.Join(verbs, " "), target)
 }
 
 // menuFor returns the name of a row's menu template and the data for it.
-func (f *frame) commandsFor(r *row) (template string, about facts) {
+func (f *frame) menuFor(r *overviewRow) (template string, about templateData) {
 	switch {
-	case r.machine:
+	case r.isMachine:
 		node, _ := f.history.Object(api.Nodes, "", r.name, f.now).(*corev1.Node)
-		about = facts{"Name": r.name, "Inside": []string{r.name}, "Node": node, "Zone": f.zone(r.zone),
-			"Others": f.named(func(m truth.Machine) bool { return m.Name != r.name })}
-		if f.on(r.name) {
+		about = templateData{"Name": r.name, "Inside": []string{r.name}, "Node": node, "Zone": f.zoneData(r.zone),
+			"Others": f.machineNames(func(m truth.Machine) bool { return m.Name != r.name })}
+		if f.isOn(r.name) {
 			about["Processes"] = shell.Killable(r.processes)
 		}
 		return "machine", about
 	case r.group != "":
-		return "zone", f.zone(r.zone)
+		return "zone", f.zoneData(r.zone)
 	case r.probe != nil:
-		return "probe", f.behind(r.probe)
+		return "probe", f.probeData(r.probe)
 	}
 	for _, p := range f.run.Pods {
 		if p.Name == r.object {
-			return "workload", f.ofPod(p)
+			return "workload", f.podData(p)
 		}
 	}
 	return "none", nil
 }
 
 // machineNames returns the names of the machines for which fits returns true.
-func (f *frame) named(fits func(m truth.Machine) bool) (names []string) {
+func (f *frame) machineNames(fits func(m truth.Machine) bool) (names []string) {
 	for _, m := range f.machines {
 		if fits(m) {
 			names = append(names, m.Name)
@@ -250,16 +250,16 @@ func (f *frame) named(fits func(m truth.Machine) bool) (names []string) {
 }
 
 // zoneData returns the template data for a zone, or nil if name is empty.
-func (f *frame) zone(name string) facts {
+func (f *frame) zoneData(name string) templateData {
 	if name == "" {
 		return nil
 	}
-	inside := f.named(func(m truth.Machine) bool { return m.Zone == name })
-	return facts{"Name": name, "Inside": inside, "Outside": strings.Join(f.outside(inside), ",")}
+	inside := f.machineNames(func(m truth.Machine) bool { return m.Zone == name })
+	return templateData{"Name": name, "Inside": inside, "Outside": strings.Join(f.otherMachines(inside), ",")}
 }
 
 // otherMachines returns all machines that are not in inside, naming a whole zone as zone/NAME where possible.
-func (f *frame) outside(inside []string) (all []string) {
+func (f *frame) otherMachines(inside []string) (all []string) {
 	for _, m := range f.machines {
 		name := "zone/" + m.Zone
 		if m.Zone == "" || slices.ContainsFunc(f.machines, func(o truth.Machine) bool {
@@ -275,9 +275,9 @@ func (f *frame) outside(inside []string) (all []string) {
 }
 
 // probeData returns the template data for what a probe depends on: an API server, or a Service and one of its pods.
-func (f *frame) behind(t *runner.TrafficResult) facts {
-	about := facts{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
-		"Balancers": f.named(func(m truth.Machine) bool { // excludes node-local proxies
+func (f *frame) probeData(t *runner.TrafficResult) templateData {
+	about := templateData{"From": strings.TrimPrefix(t.From, "admin"), "OfAPI": t.Service == "",
+		"Balancers": f.machineNames(func(m truth.Machine) bool { // excludes node-local proxies
 			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
 				len(m.Addresses) > 0
 		})}
@@ -287,11 +287,11 @@ func (f *frame) behind(t *runner.TrafficResult) facts {
 	if !ok {
 		return about
 	}
-	about["Service"], about["In"] = name, session.In(namespace)
+	about["Service"], about["In"] = name, session.NamespaceFlag(namespace)
 	for _, object := range f.history.Objects(api.Pods, f.now) {
 		pod := object.(*corev1.Pod)
 		selects := labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
-		if pod.Namespace == namespace && selects && len(service.Spec.Selector) > 0 && f.on(pod.Spec.NodeName) {
+		if pod.Namespace == namespace && selects && len(service.Spec.Selector) > 0 && f.isOn(pod.Spec.NodeName) {
 			about["Pod"], about["Node"] = pod.Name, pod.Spec.NodeName
 			break
 		}
@@ -300,21 +300,21 @@ func (f *frame) behind(t *runner.TrafficResult) facts {
 }
 
 // podData returns the template data for a pod and its workload.
-func (f *frame) ofPod(p *story.PodLife) facts {
+func (f *frame) podData(p *story.PodLife) templateData {
 	parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 	namespace := parts[1]
-	about := facts{"Pod": parts[2], "In": session.In(namespace)}
-	w := f.workload(p.Owner, namespace, p.Family(), f.now)
+	about := templateData{"Pod": parts[2], "In": session.NamespaceFlag(namespace)}
+	w := f.workloadAt(p.Owner, namespace, p.TopLevelWorkload(), f.now)
 	if w == nil {
 		return about
 	}
-	selector, template, replicas := story.PartsOf(w)
+	selector, template, replicas := story.WorkloadSpec(w)
 	about["Labels"] = metav1.FormatLabelSelector(selector)
 	kind := strings.ToLower(w.GetObjectKind().GroupVersionKind().Kind)
 	if kind != "daemonset" {
 		about["Replicas"], about["More"] = fmt.Sprint(replicas), replicas+2
 	}
-	about["Name"], about["Object"] = w.GetName(), kind+" "+w.GetName()+session.In(namespace)
+	about["Name"], about["Object"] = w.GetName(), kind+" "+w.GetName()+session.NamespaceFlag(namespace)
 	about["Container"] = template.Spec.Containers[0].Name
 	return about
 }

@@ -20,19 +20,19 @@ import (
 
 // RunOnScreen shows a session on a terminal until the user quits, and always restores the terminal. It returns a
 // terminal error or ErrInterrupted.
-func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
+func RunOnScreen(s *session.Session, screen tcell.Screen, options *Options) error {
 	if err := screen.Init(); err != nil {
 		return err
 	}
 	defer screen.Fini()
 	screen.EnableMouse(tcell.MouseButtonEvents)
 	screen.EnablePaste()
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // never stopped, because signal.Stop could block
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // never stopped, because signal.Stop could block
 	events, quit := make(chan tcell.Event, 64), make(chan struct{})
 	go screen.ChannelEvents(events, quit)
 	defer close(quit)
-	c := New(s, reader)
+	c := New(s, options)
 	c.Editor = func(program, name, text string) (string, error) {
 		if err := screen.Suspend(); err != nil {
 			return "", err
@@ -40,32 +40,32 @@ func Fly(s *session.Session, screen tcell.Screen, reader *Reader) error {
 		after, err := files.Edit(program, name, text)
 		return after, errors.Join(err, screen.Resume())
 	}
-	defer func() { reader.Past = c.line.past }()
-	return Drive(c, events, told, func(e tcell.Event) { c.On(screen, e) }, func() { c.Show(screen) })
+	defer func() { options.History = c.input.history }()
+	return RunEventLoop(c, events, signals, func(e tcell.Event) { c.HandleEvent(screen, e) }, func() { c.Show(screen) })
 }
 
 // asciiFallback replaces the characters that a non-Unicode terminal lacks, as with LANG=C. tcell would use the
 // terminal's alternate character set for arrows, which many terminals show as punctuation.
-var ascii = strings.NewReplacer("·", ".", "…", "~", "✓", "+", "✗", "x", "▶", ">", "▁", "1", "▂", "2", "▃", "3",
+var asciiFallback = strings.NewReplacer("·", ".", "…", "~", "✓", "+", "✗", "x", "▶", ">", "▁", "1", "▂", "2", "▃", "3",
 	"▄", "4", "▅", "5", "▆", "6", "▇", "7", "█", "8", "↑", "^", "↓", "v", "←", "<", "→", ">")
 
 // Show draws the current state on the screen.
 func (c *Cockpit) Show(screen tcell.Screen) {
-	show(screen, c.draw(screen.Size()))
-	if copied := c.Copied(); copied != "" {
+	showCanvas(screen, c.draw(screen.Size()))
+	if copied := c.TakeClipboard(); copied != "" {
 		screen.SetClipboard([]byte(copied))
 	}
 }
 
-func show(screen tcell.Screen, s *canvas) {
+func showCanvas(screen tcell.Screen, s *canvas) {
 	style := tcell.StyleDefault
-	styles := map[tone]tcell.Style{strong: style.Bold(true), dim: style.Dim(true), bad: style.Foreground(tcell.ColorRed),
-		good: style.Foreground(tcell.ColorGreen), acted: style.Foreground(tcell.ColorOlive), chosen: style.Reverse(true)}
+	styles := map[tone]tcell.Style{toneStrong: style.Bold(true), toneDim: style.Dim(true), toneBad: style.Foreground(tcell.ColorRed),
+		toneGood: style.Foreground(tcell.ColorGreen), toneAction: style.Foreground(tcell.ColorOlive), toneSelected: style.Reverse(true)}
 	unicode := strings.HasPrefix(strings.ToLower(screen.CharacterSet()), "utf") // matches both "UTF-8" and "utf8"
 	for i, cell := range s.cells {
 		char := cmp.Or(cell.char, " ")
 		if !unicode {
-			char = ascii.Replace(char)
+			char = asciiFallback.Replace(char)
 		}
 		screen.Put(i%s.width, i/s.width, char, styles[cell.tone])
 	}
@@ -73,26 +73,26 @@ func show(screen tcell.Screen, s *canvas) {
 }
 
 // HandleEvent handles a terminal event.
-func (c *Cockpit) On(screen tcell.Screen, event tcell.Event) {
+func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 	switch e := event.(type) {
 	case nil:
-		c.over = true // the terminal was closed
+		c.quitting = true // the terminal was closed
 	case *tcell.EventResize:
 		screen.Sync()
 	case *tcell.EventPaste:
-		if pasted := string(c.pasted); e.Start() {
-			c.pasted = []rune{}
+		if pasted := string(c.pasteBuffer); e.Start() {
+			c.pasteBuffer = []rune{}
 		} else {
-			c.pasted = nil
+			c.pasteBuffer = nil
 			c.Paste(pasted)
 		}
 	case *tcell.EventKey:
-		switch name := nameOf(e); {
-		case c.pasted != nil:
+		switch name := keyName(e); {
+		case c.pasteBuffer != nil:
 			if char, ok := map[string]rune{"enter": '\n', "tab": '\t'}[name]; ok {
-				c.pasted = append(c.pasted, char)
+				c.pasteBuffer = append(c.pasteBuffer, char)
 			} else if e.Key() == tcell.KeyRune {
-				c.pasted = append(c.pasted, e.Rune())
+				c.pasteBuffer = append(c.pasteBuffer, e.Rune())
 			}
 		case name == "ctrl-z":
 			suspend(screen)
@@ -117,7 +117,7 @@ func suspend(screen tcell.Screen) {
 }
 
 // keyName returns the name under which Key accepts a key event, or "" if it has none.
-func nameOf(e *tcell.EventKey) string {
+func keyName(e *tcell.EventKey) string {
 	name := strings.ToLower(tcell.KeyNames[e.Key()])
 	name = cmp.Or(map[string]string{"backspace2": "backspace", "pgup": "pageup", "pgdn": "pagedown",
 		"ctrl-j": "enter"}[name], name) // Enter arrives as Ctrl-J if it was typed before the terminal entered raw mode

@@ -14,29 +14,29 @@ import (
 )
 
 // restoreTrackingScreen records whether the terminal was restored.
-type terminal struct {
+type restoreTrackingScreen struct {
 	tcell.SimulationScreen
 	restored bool
 }
 
-func (t *terminal) Fini() {
+func (t *restoreTrackingScreen) Fini() {
 	t.restored = true
 	t.SimulationScreen.Fini()
 }
 
 func TestTheTerminalIsRestoredAfterAPanic(t *testing.T) {
-	screen := &terminal{SimulationScreen: tcell.NewSimulationScreen("UTF-8")}
-	require.Panics(t, func() { _ = Fly(nil, screen, &Reader{}) })
+	screen := &restoreTrackingScreen{SimulationScreen: tcell.NewSimulationScreen("UTF-8")}
+	require.Panics(t, func() { _ = RunOnScreen(nil, screen, &Options{}) })
 	require.True(t, screen.restored)
 }
 
-func TestATerminalWithoutUnicodeShowsDotsAndShares(t *testing.T) {
+func TestNonUnicodeTerminalUsesASCIIFallback(t *testing.T) {
 	screen := tcell.NewSimulationScreen("US-ASCII")
 	require.NoError(t, screen.Init())
 	defer screen.Fini()
 	c := newCanvas(80, 25)
-	c.text(0, 0, plain, "··▄█ web… ↑↓")
-	show(screen, c)
+	c.drawText(0, 0, tonePlain, "··▄█ web… ↑↓")
+	showCanvas(screen, c)
 	cells, _, _ := screen.GetContents()
 	var shown []byte
 	for _, cell := range cells[:12] {
@@ -46,7 +46,7 @@ func TestATerminalWithoutUnicodeShowsDotsAndShares(t *testing.T) {
 }
 
 func TestTheLineIsEditedAsInAShell(t *testing.T) {
-	l := &textInput{past: []string{"first", "second"}}
+	l := &textInput{history: []string{"first", "second"}}
 	for _, step := range []struct{ key, want string }{
 		{"kubectl get pods", "kubectl get pods|"}, {"ctrl-a", "|kubectl get pods"}, {"right", "k|ubectl get pods"},
 		{"é", "ké|ubectl get pods"}, {"backspace", "k|ubectl get pods"}, {"end", "kubectl get pods|"},
@@ -54,21 +54,21 @@ func TestTheLineIsEditedAsInAShell(t *testing.T) {
 		{"ctrl-w", "kubectl get |"}, {"up", "second|"}, {"up", "first|"}, {"up", "first|"}, {"down", "second|"},
 		{"down", "kubectl get |"}, {"left", "kubectl get| "}, {"ctrl-k", "kubectl get|"}, {"ctrl-u", "|"}, {"delete", "|"},
 	} {
-		l.key(step.key)
-		require.Equal(t, step.want, string(l.text[:l.at])+"|"+string(l.text[l.at:]), step.key)
+		l.handleKey(step.key)
+		require.Equal(t, step.want, string(l.text[:l.cursor])+"|"+string(l.text[l.cursor:]), step.key)
 	}
 }
 
 // During a fast-forward, a space typed into the prompt or filter is text. It pauses time only on the overview.
 func TestTypingDoesNotStopTheClock(t *testing.T) {
 	for _, open := range []string{"prompt", "filter"} {
-		c := &Cockpit{goal: &goal{}, canvas: newCanvas(80, 24), rows: &list{lines: []line{{}}}}
-		c.pane = c.rows
-		c.typing = open
+		c := &Cockpit{goal: &fastForward{}, canvas: newCanvas(80, 24), rows: &scrollList{lines: []screenLine{{}}}}
+		c.focusedPane = c.rows
+		c.inputMode = open
 		for _, key := range []string{"a", " ", "b"} {
 			c.Key(key)
 		}
-		require.Equal(t, "a b", string(c.line.text), open)
+		require.Equal(t, "a b", string(c.input.text), open)
 		c.Key("esc")
 		require.NotNil(t, c.goal, open)
 		c.Key(" ")
@@ -76,20 +76,20 @@ func TestTypingDoesNotStopTheClock(t *testing.T) {
 	}
 }
 
-func TestTheShareOfFailedRequestsIsAColumnForEachCell(t *testing.T) {
-	spell := runner.Spell{Seconds: []runner.Requests{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
-	s := columns{cells: 4, step: time.Second, end: 4 * time.Second}
-	require.Equal(t, "█▂··", s.shares(&spell, 0, 4))
+func TestFailureRateChartHasOneBarPerCell(t *testing.T) {
+	spell := runner.Outage{PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
+	s := rowLayout{stripWidth: 4, step: time.Second, end: 4 * time.Second}
+	require.Equal(t, "█▂··", s.failureRateChart(&spell, 0, 4))
 }
 
-func TestASceneSaysWhomItIsAbout(t *testing.T) {
-	s := story.Scene{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: acted, Text: "starts again"}}}
-	f := &frame{short: strings.ToLower, story: []story.Scene{s}}
-	require.Equal(t, "3:31  worker-1  starts again", f.tell(80, 1)[0].text)
+func TestTimelineLineIncludesSubject(t *testing.T) {
+	s := story.Scene{T: 211 * time.Second, Who: "worker-1", Lines: []story.Line{{Tone: toneAction, Text: "starts again"}}}
+	f := &frame{shortenNames: strings.ToLower, scenes: []story.Scene{s}}
+	require.Equal(t, "3:31  worker-1  starts again", f.timelineLines(80, 1)[0].text)
 }
 
 // Command output is wrapped instead of clipped on a narrow screen, because a phone cannot scroll sideways.
-func TestWhatDoesNotFitIsFolded(t *testing.T) {
+func TestWideOutputIsWrapped(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"short", "short"},
 		{"  cannot evict the pod: it would violate its budget",
@@ -104,47 +104,47 @@ func TestWhatDoesNotFitIsFolded(t *testing.T) {
 		{"  " + strings.Repeat("x", 45), "  " + strings.Repeat("x", 24) + "|  " + strings.Repeat("x", 21)},
 	} {
 		var parts []string
-		for _, l := range printed(strings.Split(c.text, "\n"), 26) {
+		for _, l := range formatOutput(strings.Split(c.text, "\n"), 26) {
 			parts = append(parts, l.text)
 		}
 		require.Equal(t, c.want, strings.Join(parts, "|"), c.text)
 	}
 }
 
-func TestAFilterKeepsWhatMatchesAndWhatBelongsToIt(t *testing.T) {
-	list := []line{{text: "web-1  Running"},
-		{text: "web-2  Pending", long: "no node is free"}, {text: "1:00  worker-1 is NotReady"},
-		{text: "its pods are", rest: true}, {text: "evicted [soon", rest: true}}
+func TestFilterKeepsMatchesAndContinuationLines(t *testing.T) {
+	list := []screenLine{{text: "web-1  Running"},
+		{text: "web-2  Pending", fullText: "no node is free"}, {text: "1:00  worker-1 is NotReady"},
+		{text: "its pods are", isContinuation: true}, {text: "evicted [soon", isContinuation: true}}
 	for _, c := range []struct{ typed, want string }{
 		{"", "web-1 web-2 1:00 its evicted"}, {"RUNNING", "web-1"}, {"web-[2-9]", "web-2"},
 		{"free", "web-2"}, {"are evicted", "1:00 its evicted"}, {"[soon", "1:00 its evicted"},
 		{"!web", "1:00 its evicted"}, {"!", "web-1 web-2 1:00 its evicted"}, {"db", "Nothing"},
 	} {
 		var words []string
-		for _, l := range matching(list, c.typed) {
+		for _, l := range filterLines(list, c.typed) {
 			words = append(words, strings.Fields(l.text)[0])
 		}
 		require.Equal(t, c.want, strings.Join(words, " "), c.typed)
 	}
 }
 
-func TestASecondWithoutRequestsHasNoShareThatFailed(t *testing.T) {
-	s := columns{cells: 3, step: time.Second, end: 3 * time.Second}
-	p := &runner.Spell{Seconds: []runner.Requests{{}, {Sent: 2, Failed: 1}, {Sent: 2, Failed: 2}}}
-	require.Equal(t, "·▄█", s.shares(p, 0, 3))
+func TestFailureRateIsZeroWithoutRequests(t *testing.T) {
+	s := rowLayout{stripWidth: 3, step: time.Second, end: 3 * time.Second}
+	p := &runner.Outage{PerSecond: []runner.RequestCounts{{}, {Sent: 2, Failed: 1}, {Sent: 2, Failed: 2}}}
+	require.Equal(t, "·▄█", s.failureRateChart(p, 0, 3))
 }
 
 // A wide character takes two cells, is not lost, and does not shift the text after it.
-func TestWideCharactersHaveTheirPlace(t *testing.T) {
+func TestWideCharactersTakeTwoCells(t *testing.T) {
 	c := newCanvas(9, 2)
-	c.text(0, 0, plain, "日本語e\u0301 x")
-	c.text(0, 1, plain, clip("日本語日本語", 8)+"|")
+	c.drawText(0, 0, tonePlain, "日本語e\u0301 x")
+	c.drawText(0, 1, tonePlain, clip("日本語日本語", 8)+"|")
 	require.Equal(t, "日本語e\u0301 x\n日本語…|\n", c.String())
 }
 
 // A new etcd member starts as a learner. It does not vote, so it does not help when a voter is lost.
 func TestALearnerDoesNotCountForTheQuorum(t *testing.T) {
-	up, all := new(story.Run).States().Voters(&truth.Etcd{Members: []truth.Member{{Name: "cp-1", Machine: "cp-1"},
+	up, all := new(story.RunRecord).States().Voters(&truth.Etcd{Members: []truth.Member{{Name: "cp-1", Machine: "cp-1"},
 		{Name: "cp-2", Up: true, Role: "follower"}, {Name: "cp-3", Up: true, Role: "learner"}}})
 	require.Equal(t, []int{1, 2}, []int{up, all})
 }

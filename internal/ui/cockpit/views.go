@@ -24,20 +24,20 @@ import (
 )
 
 // openView opens the view named by the words typed after a colon.
-func (c *Cockpit) open(words []string) {
+func (c *Cockpit) openView(words []string) {
 	release, _ := api.ParseRelease(c.session.Report().Kubernetes) // cannot fail, because the cluster already runs this release
-	f, look := c.frame(), map[string]func(*frame, int) []line{"machines": (*frame).machinesView,
-		"story": func(f *frame, width int) []line { return f.tell(width, everything) },
-		"etcd":  c.written, "scenario": c.written, "traffic": c.written}[words[0]]
+	f, look := c.frame(), map[string]func(*frame, int) []screenLine{"machines": (*frame).machinesView,
+		"story": func(f *frame, width int) []screenLine { return f.timelineLines(width, unlimited) },
+		"etcd":  c.templateView, "scenario": c.templateView, "traffic": c.templateView}[words[0]]
 	if look != nil && (len(words) == 1 || words[0] == "traffic") {
-		c.page = &page{title: strings.Join(words, " "), look: look, list: list{follow: words[0] == "story"}}
+		c.page = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{follow: words[0] == "story"}}
 		return
 	}
 	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil { // a second word that names a namespace selects it, as in k9s
 		words = []string{words[0], "-n", words[1]}
 	}
 	if q := parseQuery(words, release); q != nil {
-		c.page = &page{title: "$ " + q.command, look: q.look, list: list{follow: q.resource == api.Events}}
+		c.page = &page{title: "$ " + q.command, render: q.render, scrollList: scrollList{follow: q.resource == api.Events}}
 		return
 	}
 	kind, _, _ := strings.Cut(words[0], "/")
@@ -46,18 +46,18 @@ func (c *Cockpit) open(words []string) {
 		c.message = fmt.Sprintf("There is no view %q%s. Type : to see them all.", kind, source.Suggest(kind, viewNames()))
 		return
 	}
-	c.look(c.atHome("kubectl get " + strings.Join(words, " ")))
+	c.openReadOnly(c.onAdminMachine("kubectl get " + strings.Join(words, " ")))
 }
 
 // openRow opens the pods of a machine or of a workload, or the requests of a probe.
 func (c *Cockpit) openRow() {
-	switch r := c.selected(); {
-	case r.group != "" && !r.machine: // expand a collapsed group by filtering on it; Esc collapses it again
+	switch r := c.selectedRow(); {
+	case r.group != "" && !r.isMachine: // expand a collapsed group by filtering on it; Esc collapses it again
 		c.rows.filter = regexp.QuoteMeta(r.group) + " "
-		c.rows.at = 0
-	case len(r.opens) > 0:
-		c.open(r.opens)
-	case r.machine:
+		c.rows.cursor = 0
+	case len(r.viewArgs) > 0:
+		c.openView(r.viewArgs)
+	case r.isMachine:
 		c.inspect("l")
 	default:
 		c.inspect("d")
@@ -70,7 +70,7 @@ func viewNames() []string {
 		"scenario", "traffic"}
 	for _, acted := range []bool{true, false} {
 		for _, r := range api.Resources() {
-			if r.Modelled == acted && !slices.Contains(names, r.Plural) {
+			if r.Modeled == acted && !slices.Contains(names, r.Plural) {
 				names = append(names, r.Plural)
 			}
 		}
@@ -92,14 +92,14 @@ func completions(s *session.Session, typed string) (at int, words []string) {
 	return at - len(command) + 1, words
 }
 
-func (f *frame) machinesView(width int) []line {
-	lines := []line{heading("NAME", "ZONE", "POWER", "SINCE", "NODE", "PODS READY")}
+func (f *frame) machinesView(width int) []screenLine {
+	lines := []screenLine{headerLine("NAME", "ZONE", "POWER", "SINCE", "NODE", "PODS READY")}
 	for _, r := range f.rows {
-		if !r.machine {
+		if !r.isMachine {
 			continue
 		}
 		power := "OFF"
-		if f.on(r.name) {
+		if f.isOn(r.name) {
 			power = "on"
 		}
 		node := "-"
@@ -111,50 +111,50 @@ func (f *frame) machinesView(width int) []line {
 		case story.NodeDeleted:
 			node = "Deleted"
 		}
-		does := strings.TrimPrefix(joined(cmp.Or(r.wide, r.state), r.pods), "off") // the POWER column already shows "off"
-		lines = append(lines, line{object: r.object, tone: toneOf(r.wrong), cells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, clock(f.time(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
+		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideState, r.state), r.pods), "off") // the POWER column already shows "off"
+		lines = append(lines, screenLine{object: r.object, tone: toneForHealth(r.unhealthy), cells: []string{r.name, cmp.Or(r.zone, "-"),
+			power, formatClock(f.elapsed(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
 	}
-	return aligned(lines, width)
+	return alignColumns(lines, width)
 }
 
 // templateView renders the views.txt template named by the page title, which may be followed by a probe name.
-func (c *Cockpit) written(f *frame, width int) []line {
+func (c *Cockpit) templateView(f *frame, width int) []screenLine {
 	name, about, _ := strings.Cut(c.page.title, " ")
-	if d := c.session.Drill; name == "scenario" && d.Hides() {
-		return taskOf(d, width)
+	if d := c.session.Drill; name == "scenario" && d.HidesCauses() {
+		return taskLines(d, width)
 	}
 	up, all := f.states.Voters(&f.etcd)
-	return spoken(f.written(name, facts{"Run": f.run, "At": f.at, "Next": f.next, "Named": about, "Session": c.session,
-		"Asks": c.secret() != never, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.Majority(all),
+	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.run, "At": f.at, "Next": f.next, "Named": about, "Session": c.session,
+		"Asks": c.spoilerTime() != never, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.Majority(all),
 		"Spare": up - story.Majority(all)}), width)
 }
 
-var bars = regexp.MustCompile(` *\| *`)
+var cellSeparator = regexp.MustCompile(` *\| *`)
 
 // parseViewMarkup lays out the rendered text of a view. The first character of each line selects its tone, and "|"
 // separates table cells.
-func spoken(text []string, width int) (all []line) {
-	tones := map[byte]tone{'#': strong, '!': bad, '+': good, '~': dim}
-	var table []line
+func parseViewMarkup(text []string, width int) (all []screenLine) {
+	tones := map[byte]tone{'#': toneStrong, '!': toneBad, '+': toneGood, '~': toneDim}
+	var table []screenLine
 	for _, said := range append(text, "") {
 		if len(said) > 1 && said[1] == '|' {
-			cells := bars.Split(said[1:], -1)
-			table = append(table, line{tone: tones[said[0]], header: table == nil, object: cells[1], cells: cells[2:]})
+			cells := cellSeparator.Split(said[1:], -1)
+			table = append(table, screenLine{tone: tones[said[0]], header: table == nil, object: cells[1], cells: cells[2:]})
 			continue
 		}
 		if len(table) > 1 { // skip a table that has only a header
-			all = append(all, aligned(table, width)...)
+			all = append(all, alignColumns(table, width)...)
 		}
 		if table = nil; len(said) > 1 || said != "" && all != nil {
-			all = append(all, wrapped([]line{{tone: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
+			all = append(all, wrapLines([]screenLine{{tone: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
 		}
 	}
 	return all
 }
 
 // getQuery is a "kubectl get" that is answered from the recorded history, for any time.
-type query struct {
+type getQuery struct {
 	command   string
 	resource  *api.Resource
 	namespace string // "" for all namespaces
@@ -166,12 +166,12 @@ type query struct {
 }
 
 // nodeFieldSelector is the prefix of the field selector for the pods of a node.
-const onNode = "spec.nodeName="
+const nodeFieldSelector = "spec.nodeName="
 
 // parseQuery parses the words after a colon, such as "deploy -n shop". It returns nil if the query needs the full
 // kubectl.
-func parseQuery(words []string, release *api.Release) *query {
-	q := &query{resource: release.ResourceFor(words[0]), minor: release.Minor}
+func parseQuery(words []string, release *api.Release) *getQuery {
+	q := &getQuery{resource: release.ResourceFor(words[0]), minor: release.Minor}
 	flags := pflag.NewFlagSet("get", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVarP(&q.namespace, "namespace", "n", "", "")
@@ -183,7 +183,7 @@ func parseQuery(words []string, release *api.Release) *query {
 	}
 	var onlyNode bool
 	var err error
-	q.node, onlyNode = strings.CutPrefix(*fields, onNode)
+	q.node, onlyNode = strings.CutPrefix(*fields, nodeFieldSelector)
 	q.selector, err = labels.Parse(*selector)
 	if err != nil || *fields != "" && (!onlyNode || q.resource != api.Pods) {
 		return nil
@@ -197,23 +197,23 @@ func parseQuery(words []string, release *api.Release) *query {
 
 // render lays out the output of kubectl get at the time shown. Pods get an extra column with their true state, and
 // narrow screens omit the least useful columns.
-func (q *query) look(f *frame, width int) []line {
+func (q *getQuery) render(f *frame, width int) []screenLine {
 	objects := slices.DeleteFunc(slices.Clone(f.history.Objects(q.resource, f.now)), func(o api.Object) bool {
 		pod, is := o.(*corev1.Pod)
 		return q.namespace != "" && o.GetNamespace() != q.namespace || q.name != "" && o.GetName() != q.name ||
 			is && q.node != "" && pod.Spec.NodeName != q.node || !q.selector.Matches(labels.Set(o.GetLabels()))
 	})
 	if len(objects) == 0 && q.namespace != "" && f.history.Object(api.Namespaces, "", q.namespace, f.now) == nil {
-		return []line{{text: "There is no namespace " + q.namespace + "."}}
+		return []screenLine{{text: "There is no namespace " + q.namespace + "."}}
 	} else if len(objects) == 0 {
-		return []line{{text: "No resources found"}}
+		return []screenLine{{text: "No resources found"}}
 	}
 	if q.resource == api.Events {
 		slices.SortStableFunc(objects, func(a, b api.Object) int { return kubectl.LastSeen(a).Compare(kubectl.LastSeen(b)) })
 	}
-	lines := []line{heading()}
+	lines := []screenLine{headerLine()}
 	for _, o := range objects {
-		lines = append(lines, line{object: api.EventName(o), tone: toneOf(f.troubled(o))})
+		lines = append(lines, screenLine{object: api.EventName(o), tone: toneForHealth(f.isUnhealthy(o))})
 	}
 	add := func(header string, cell func(row int) string) {
 		lines[0].cells = append(lines[0].cells, strings.ToUpper(header))
@@ -233,35 +233,35 @@ func (q *query) look(f *frame, width int) []line {
 	}
 	switch q.resource {
 	case api.Leases:
-		add("renewed", func(i int) string { age, _ := f.renewed(objects[i]); return age })
-		add("ends", func(i int) string { _, ends := f.renewed(objects[i]); return ends })
+		add("renewed", func(i int) string { age, _ := f.leaseTimes(objects[i]); return age })
+		add("ends", func(i int) string { _, ends := f.leaseTimes(objects[i]); return ends })
 	case api.Pods:
-		add("really", func(i int) string { return f.really(objects[i].(*corev1.Pod)) })
+		add("really", func(i int) string { return f.truePodState(objects[i].(*corev1.Pod)) })
 	}
-	return aligned(lines, width)
+	return alignColumns(lines, width)
 }
 
 // leaseTimes returns how long ago a Lease was renewed, and when it expires.
-func (f *frame) renewed(o api.Object) (renewed, ends string) {
+func (f *frame) leaseTimes(o api.Object) (renewed, ends string) {
 	lease := o.(*coordinationv1.Lease)
 	if lease.Spec.RenewTime == nil || lease.Spec.LeaseDurationSeconds == nil {
 		return "-", "-"
 	}
 	age := f.run.Date(f.at).Sub(lease.Spec.RenewTime.Time)
 	if ends = "ENDED"; age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
-		ends = "in " + clock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
+		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
 	}
-	return clock(age) + " ago", ends
+	return formatClock(age) + " ago", ends
 }
 
-func (f *frame) troubled(o api.Object) bool {
+func (f *frame) isUnhealthy(o api.Object) bool {
 	switch o := o.(type) {
 	case *corev1.Pod:
-		return o.Status.Phase != corev1.PodSucceeded && (f.really(o) != "runs" || story.WaitsFor(o) != "")
+		return o.Status.Phase != corev1.PodSucceeded && (f.truePodState(o) != "runs" || story.NotReadyReason(o) != "")
 	case *corev1.Node:
 		return f.state(story.NodeChange, o.Name) != story.NodeReady
 	case *coordinationv1.Lease:
-		_, ends := f.renewed(o)
+		_, ends := f.leaseTimes(o)
 		return ends == "ENDED"
 	case *corev1.Event:
 		return o.Type == corev1.EventTypeWarning

@@ -33,7 +33,7 @@ func (o *Learn) Do(s *cli.Streams, args []string) error {
 			strings.Join(o.Set, " --set "))
 	}
 	if len(args) > 0 {
-		moment, err := cli.MomentOf(args[0])
+		moment, err := cli.ParseMoment(args[0])
 		if err != nil {
 			return err
 		}
@@ -50,18 +50,18 @@ func (o *Learn) Do(s *cli.Streams, args []string) error {
 	if len(args) == 0 {
 		return errors.New("ksim learn: want the scenario that the answers belong to")
 	}
-	return judgeAnswers(s, o, args[0])
+	return gradeAnswers(s, o, args[0])
 }
 
 // isVariant reports whether the user asks for a built-in scenario with changed settings.
 func (o *Learn) isVariant(moment cli.Moment) bool {
-	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.Word)
+	return len(moment.Set)+len(o.Set) > 0 && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 }
 
 // reportVariant shows what differs from the unchanged scenario, as ksim run does. There is nothing to ask: the
 // questions and their answers were written for the scenario's own settings.
 func (o *Learn) reportVariant(s *cli.Streams, word string) error {
-	run := &studies.Run{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
+	run := &studies.RunOptions{Request: o.Request, Runs: 1, Output: o.Output, Color: o.Color}
 	if err := run.Do(s, []string{word}); err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func (o *Learn) reportVariant(s *cli.Streams, word string) error {
 }
 
 // gradeAnswers checks the answers in a file or on standard input against the run.
-func judgeAnswers(s *cli.Streams, o *Learn, word string) error {
-	f, err := (&cli.Driver{Request: o.Request, Watched: true}).Play(word)
+func gradeAnswers(s *cli.Streams, o *Learn, word string) error {
+	f, err := (&cli.SessionOptions{Request: o.Request, WatchOnly: true}).OpenMoment(word)
 	if err != nil {
 		return err
 	}
@@ -85,14 +85,14 @@ func judgeAnswers(s *cli.Streams, o *Learn, word string) error {
 	if err != nil {
 		return err
 	}
-	replies, err := learn.ReadAll(learn.Questions(f.Scenario), name, string(text))
+	replies, err := learn.ParseReplies(learn.Questions(f.Scenario), name, string(text))
 	if err != nil {
 		return err
 	}
 	result := &learn.Result{Scenario: f.Scenario.Name, Seed: questions[0].Run.Seed, Max: len(questions)}
 	for i := range questions {
 		q := &questions[i]
-		q.Answer = learn.Judge(q.Question, replies[i], q.Correct)
+		q.Answer = learn.Check(q.Question, replies[i], q.Correct)
 		result.Questions = append(result.Questions, q.Answer)
 		if q.Answer.Right {
 			result.Score++
@@ -109,7 +109,7 @@ func judgeAnswers(s *cli.Streams, o *Learn, word string) error {
 // of them.
 func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 	questions, unfit := f.Questions()
-	word = printable.Quoted(word)
+	word = printable.ShellQuote(word)
 	if len(unfit) > 0 {
 		return nil, cli.StatusErrorf(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unfit[0])
 	}
@@ -122,10 +122,10 @@ func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 
 // printAnswers prints a run's timeline, with each question before its step and each answer after the run has shown it.
 func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
-	run, told, from := questions[0].Run, 0, time.Duration(0)
-	telling, about := story.NewTelling(w, story.Tell(run), style), *run
+	run, revealed, from := questions[0].Run, 0, time.Duration(0)
+	timeline, about := story.NewTimelineWriter(w, story.BuildScenes(run), style), *run
 	about.Title = "" // the title may reveal the answers
-	telling.Open(&about)
+	timeline.WriteHeader(&about)
 	for i := 0; i <= len(questions); i++ {
 		now := run.Duration
 		if i < len(questions) {
@@ -133,18 +133,18 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 		}
 		part := run.Until(max(now, time.Microsecond))
 		part.From, from = from, part.Duration
-		telling.Write(story.Tell(part))
-		for ; told < i && questions[told].Shown <= now; told++ {
+		timeline.Write(story.BuildScenes(part))
+		for ; revealed < i && questions[revealed].Shown <= now; revealed++ {
 			fmt.Fprintln(w)
-			story.Markdown(w, style, questions[told].Ask+"\n\n"+questions[told].Verdict())
-			questions[told].Explain(w, style)
+			story.WriteMarkdown(w, style, questions[revealed].Ask+"\n\n"+questions[revealed].Verdict())
+			questions[revealed].Explain(w, style)
 		}
 		if i < len(questions) {
 			fmt.Fprintf(w, "\n  Question %d of %d\n", i+1, len(questions))
-			story.Markdown(w, style, questions[i].Ask+"\n\n"+questions[i].Allowed())
+			story.WriteMarkdown(w, style, questions[i].Ask+"\n\n"+questions[i].AnswerHint())
 		}
 	}
 	fmt.Fprintln(w)
-	story.Markdown(w, style, run.Lesson)
+	story.WriteMarkdown(w, style, run.Lesson)
 	fmt.Fprintf(w, "You got %d of %d right.\n", result.Score, result.Max)
 }

@@ -21,17 +21,17 @@ type progress struct {
 	today  time.Time
 	course []scenario.Chapter
 	// Scenarios holds the completed scenarios, keyed by name, or by path for files.
-	Scenarios map[string]learnt `json:"scenarios"`
-	Missed    []missed          `json:"missed"`
+	Scenarios map[string]completion `json:"scenarios"`
+	Missed    []missedQuestion      `json:"missed"`
 }
 
-type learnt struct {
+type completion struct {
 	Drill bool `json:"drill,omitempty"` // the scenario's drill is also completed
 }
 
 // missedQuestion is a question that was answered incorrectly. It is asked again after a day, and each correct answer
 // triples that interval.
-type missed struct {
+type missedQuestion struct {
 	Scenario string `json:"scenario"`
 	Ask      string `json:"ask"`
 	Due      string `json:"due"` // review date, such as 2026-12-24
@@ -41,13 +41,13 @@ type missed struct {
 // lesson is one unit of the course: the questions of a scenario, or its drill.
 type lesson struct {
 	scenario, chapter string
-	word              string // the argument that opens the scenario, if it is more than the name
-	drill             bool
-	only              []string // the questions to review; nil to ask all
+	arg               string // the argument that opens the scenario, if it is more than the name
+	isDrill           bool
+	reviewQuestions   []string // the questions to review; nil to ask all
 }
 
 func readProgress(s *cli.Streams) *progress {
-	p := &progress{today: time.Now(), course: scenario.Course(), Scenarios: map[string]learnt{}}
+	p := &progress{today: time.Now(), course: scenario.Course(), Scenarios: map[string]completion{}}
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".local", "state")
 	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // the XDG specification says to ignore relative paths
@@ -63,7 +63,7 @@ func readProgress(s *cli.Streams) *progress {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Note("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.Reason(err))
 	}
-	p.Missed = slices.DeleteFunc(p.Missed, func(m missed) bool {
+	p.Missed = slices.DeleteFunc(p.Missed, func(m missedQuestion) bool {
 		_, err := cli.Find(m.Scenario)
 		return err != nil
 	})
@@ -79,68 +79,68 @@ func (p *progress) write(s *cli.Streams) {
 }
 
 // dateIn returns the date the given number of days from today.
-func (p *progress) in(days int) string { return p.today.AddDate(0, 0, days).Format(time.DateOnly) }
+func (p *progress) dateIn(days int) string { return p.today.AddDate(0, 0, days).Format(time.DateOnly) }
 
 // recordAnswer updates the review schedule for a question.
-func (p *progress) answered(scenario, ask string, right bool) {
+func (p *progress) recordAnswer(scenario, ask string, right bool) {
 	const known = 30 // in days. A heuristic: a question remembered after a month counts as learned.
-	i := slices.IndexFunc(p.Missed, func(m missed) bool { return m.Scenario == scenario && m.Ask == ask })
+	i := slices.IndexFunc(p.Missed, func(m missedQuestion) bool { return m.Scenario == scenario && m.Ask == ask })
 	switch {
-	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.in(0):
+	case i < 0 && right || i >= 0 && right && p.Missed[i].Due > p.dateIn(0):
 		return
 	case i < 0:
 		i = len(p.Missed)
-		p.Missed = append(p.Missed, missed{Scenario: scenario, Ask: ask})
+		p.Missed = append(p.Missed, missedQuestion{Scenario: scenario, Ask: ask})
 	}
 	m := &p.Missed[i]
 	m.Days = max(3*m.Days, 1)
 	if !right {
 		m.Days = 1
 	}
-	m.Due = p.in(m.Days)
+	m.Due = p.dateIn(m.Days)
 	if m.Days > known {
 		p.Missed = slices.Delete(p.Missed, i, i+1)
 	}
 }
 
 // isDone reports whether a lesson was completed.
-func (p *progress) done(l *lesson) bool {
+func (p *progress) isDone(l *lesson) bool {
 	was, played := p.Scenarios[l.scenario]
-	return played && (was.Drill || !l.drill)
+	return played && (was.Drill || !l.isDrill)
 }
 
 // markDone records that a lesson was completed.
-func (p *progress) finish(l *lesson) {
-	if l.only == nil {
-		p.Scenarios[l.scenario] = learnt{Drill: l.drill || p.Scenarios[l.scenario].Drill}
+func (p *progress) markDone(l *lesson) {
+	if l.reviewQuestions == nil {
+		p.Scenarios[l.scenario] = completion{Drill: l.isDrill || p.Scenarios[l.scenario].Drill}
 	}
 }
 
 // includes reports whether a missed question belongs to the lesson's scenario.
-func (l *lesson) missed(m missed) bool { return m.Scenario == l.scenario }
+func (l *lesson) includes(m missedQuestion) bool { return m.Scenario == l.scenario }
 
 // nextLesson returns the lesson that follows after, which may be nil. Questions due for review come first, then
 // unfinished lessons. It returns nil if nothing is left.
-func (p *progress) next(after *lesson) *lesson {
+func (p *progress) nextLesson(after *lesson) *lesson {
 	again := &lesson{chapter: "Again"}
 	for _, m := range p.Missed {
-		if m.Due <= p.in(0) && (again.scenario == "" || again.scenario == m.Scenario) {
-			again.scenario, again.only = m.Scenario, append(again.only, m.Ask)
+		if m.Due <= p.dateIn(0) && (again.scenario == "" || again.scenario == m.Scenario) {
+			again.scenario, again.reviewQuestions = m.Scenario, append(again.reviewQuestions, m.Ask)
 		}
 	}
-	if again.only != nil {
+	if again.reviewQuestions != nil {
 		return again
 	}
 	var all []*lesson
 	for _, chapter := range p.course {
 		for i, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
-			all = append(all, &lesson{scenario: name, chapter: chapter.Title, drill: i >= len(chapter.Lessons)})
+			all = append(all, &lesson{scenario: name, chapter: chapter.Title, isDrill: i >= len(chapter.Lessons)})
 		}
 	}
 	same := func(l *lesson) bool { return after != nil && l.scenario == after.scenario }
 	start := max(slices.IndexFunc(all, same), 0)
 	for _, l := range slices.Concat(all[start:], all[:start]) {
-		if !p.done(l) && !(same(l) && l.drill == after.drill) {
+		if !p.isDone(l) && !(same(l) && l.isDrill == after.isDrill) {
 			return l
 		}
 	}

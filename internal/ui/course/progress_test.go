@@ -15,18 +15,18 @@ import (
 
 // A missed question is asked again after a day, and then at growing intervals until it is learned.
 func TestMissedQuestionsReturnAfterDays(t *testing.T) {
-	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]learnt{"one": {}},
+	p := &progress{today: time.Date(2026, 12, 30, 23, 0, 0, 0, time.UTC), Scenarios: map[string]completion{"one": {}},
 		course: []scenario.Chapter{{Lessons: []string{"one", "two"}}}}
-	p.answered("one", "When?", false)
-	p.answered("one", "Where?", true)
+	p.recordAnswer("one", "When?", false)
+	p.recordAnswer("one", "Where?", true)
 	var returned []string
 	for range 100 {
-		if next := p.next(nil); next.scenario == "one" {
-			returned = append(returned, p.in(0))
-			require.Equal(t, []string{"When?"}, next.only)
-			p.answered("one", "When?", len(returned) != 2)
+		if next := p.nextLesson(nil); next.scenario == "one" {
+			returned = append(returned, p.dateIn(0))
+			require.Equal(t, []string{"When?"}, next.reviewQuestions)
+			p.recordAnswer("one", "When?", len(returned) != 2)
 		}
-		require.Equal(t, "two", p.next(nil).scenario, "what is not due does not delay the course")
+		require.Equal(t, "two", p.nextLesson(nil).scenario, "what is not due does not delay the course")
 		p.today = p.today.AddDate(0, 0, 1)
 	}
 	require.Equal(t, "2026-12-31 2027-01-03 2027-01-04 2027-01-07 2027-01-16 2027-02-12", strings.Join(returned, " "))
@@ -34,13 +34,13 @@ func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 }
 
 // A damaged progress file is reported, and the course starts over.
-func TestProgressThatCannotBeReadIsTold(t *testing.T) {
+func TestUnreadableProgressIsReported(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	var notes strings.Builder
 	s := &cli.Streams{Getenv: os.Getenv, Err: &notes}
 	p := readProgress(s)
 	require.NoError(t, os.MkdirAll(filepath.Dir(p.path), 0o755))
 	require.NoError(t, os.WriteFile(p.path, []byte("50\n2\n"), 0o600))
-	require.Equal(t, "crash-or-delete", readProgress(s).next(nil).scenario)
+	require.Equal(t, "crash-or-delete", readProgress(s).nextLesson(nil).scenario)
 	require.Contains(t, notes.String(), "note: your progress cannot be read")
 }

@@ -35,12 +35,12 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	command.Stdin, command.Stdout, command.Stderr = s.In, cli.Exact(s.Out, false), cli.Exact(s.Err, false)
+	command.Stdin, command.Stdout, command.Stderr = s.In, cli.RawWriter(s.Out, false), cli.RawWriter(s.Err, false)
 	if s.Stdout != nil { // A pipe would hide the terminal, and keep ksim waiting for the command's leftover child processes.
 		command.Stdout = os.Stdout
 	}
-	command.Env = append(os.Environ(), server.Folder.ForTests()...)
-	_, release := s.Keys.Take() // Ctrl-C terminates the command, and ksim exits after it
+	command.Env = append(os.Environ(), server.ClientConfig.TestEnv()...)
+	_, release := s.Interrupts.Claim() // Ctrl-C terminates the command, and ksim exits after it
 	defer release()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
@@ -79,13 +79,13 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if left := f.Coming(); len(left) > 0 {
-		s.Note("warning: the command ended at %s, before the step %q began", scenario.Clock(f.Now()), left[0].Name)
+	if left := f.UpcomingSteps(); len(left) > 0 {
+		s.Note("warning: the command ended at %s, before the step %q began", scenario.FormatClock(f.Now()), left[0].Name)
 	}
-	if !f.Scenario.Judged() {
+	if !f.Scenario.ChecksExpectations() {
 		s.Note("note: the scenario's expectations are for its own settings; --expect judges them all the same")
 	}
-	result := f.Conclude()
+	result := f.RunToEnd()
 	for _, e := range result.Expectations {
 		s.Note("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}

@@ -20,13 +20,13 @@ type Drill struct {
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
 func (o *Drill) Do(s *cli.Streams, args []string) error {
-	o.Learner, o.AsWritten = true, true
-	exam, err := cli.ExamOf(args[0], true)
+	o.AllowSealed, o.AsWritten = true, true
+	exam, err := cli.LoadExam(args[0], true)
 	if err != nil {
 		return err
 	}
 	if exam != nil {
-		return o.sit(s, exam)
+		return o.runExam(s, exam)
 	}
 	loaded, err := o.LoadWhole(s, args...)
 	if err != nil {
@@ -36,7 +36,7 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 	if err := in.CheckDrill(); err != nil {
 		return err
 	}
-	s.WarnOfSettings(in.Scenario)
+	s.WarnAboutSettings(in.Scenario)
 	if in.Sealed() && o.Session != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", in.Word)
 	}
@@ -44,22 +44,22 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	shown := o.shown(s)
-	f, release, err := o.begin(s, shown, in, typed)
+	shown := o.dialogStreams(s)
+	f, release, err := o.runPrompt(s, shown, in, typed)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	if o.Session == "" {
-		f.Keep()
+		f.SaveDrill()
 	}
 	release()
 	if in.Sealed() {
-		fmt.Fprintln(shown.Out, f.HandIn())
+		fmt.Fprintln(shown.Out, f.HandInMessage())
 		return nil
 	}
-	f.Examine()
-	f.Tell(shown.Out, shown.Style("auto"))
+	f.FinishDrill()
+	f.PrintDrillResult(shown.Out, shown.Style("auto"))
 	if o.Output == "json" {
 		if err := cli.WriteJSON(s.Out, f.Drill.Result); err != nil {
 			return err
@@ -73,7 +73,7 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 
 // dialogStreams returns the streams for interacting with the learner. They use standard error if standard output is
 // machine-readable.
-func (o *Drill) shown(s *cli.Streams) *cli.Streams {
+func (o *Drill) dialogStreams(s *cli.Streams) *cli.Streams {
 	shown := *s
 	if o.Output != "text" {
 		shown.Out, shown.OutTerm = s.Err, s.ErrTerm
@@ -83,28 +83,28 @@ func (o *Drill) shown(s *cli.Streams) *cli.Streams {
 
 // runPrompt prints a drill's task and runs the learner's commands, taken from typed, or from the terminal if that is
 // nil. The caller must close the session, and call release once the commands are saved.
-func (o *Drill) begin(s, shown *cli.Streams, in cli.Input, typed *drill.Session) (f *session.Session,
+func (o *Drill) runPrompt(s, shown *cli.Streams, in cli.Input, typed *drill.SavedSession) (f *session.Session,
 	release func(), err error) {
 	in.Moment.Drill = "drill"
 	f, err = o.open(in, typed)
 	if err != nil {
 		return nil, nil, err
 	}
-	story.Task(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
+	story.WriteTask(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
 	if wrong := f.Drill.Wrong; wrong != "" {
 		s.Note("warning: this drill does not start as it should: %s", wrong)
 	}
 	p := &prompt.Prompt{Streams: shown, Session: f}
 	if typed != nil {
-		p.Play(typed.Lines())
+		p.RunScript(typed.Lines())
 		return f, func() {}, nil
 	}
 
 	// Neither Ctrl-C nor closing the terminal may terminate ksim before the commands are saved.
-	_, release = s.Keys.Take()
+	_, release = s.Interrupts.Claim()
 	signal.Ignore(syscall.SIGHUP)
 	s.Note("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
-	if err := p.Talk(); err != nil {
+	if err := p.RunInteractive(); err != nil {
 		release()
 		f.Close()
 		return nil, nil, err

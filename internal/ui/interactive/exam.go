@@ -14,47 +14,47 @@ import (
 )
 
 // examAttempt is one student's attempt at an exam.
-type sitting struct {
+type examAttempt struct {
 	*cli.Exam
-	began time.Time
-	typed *drill.Session  // the commands entered so far
-	file  string          // the file that the commands are saved in; empty before the first save
-	notes string          // explains why the file is not in the current folder, if it is not
-	ended []*drill.Result // one result per drill; nil if the drill was not started or the exam is sealed
+	began   time.Time
+	saved   *drill.SavedSession // the commands entered so far
+	file    string              // the file that the commands are saved in; empty before the first save
+	notes   string              // explains why the file is not in the current folder, if it is not
+	results []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
-func (o *Drill) sit(s *cli.Streams, exam *cli.Exam) error {
+func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
 	if exam.Sealed() && o.Session != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
 	}
-	from, err := o.readSession(s, o.Session, cli.Input{Scenario: exam.Whole()})
+	from, err := o.readSession(s, o.Session, cli.Input{Scenario: exam.AsScenario()})
 	if err != nil {
 		return err
 	}
 	seed := exam.Seed(from, drill.Options{Seed: o.Seed, Student: o.Student})
 	o.Seed = &seed
-	at := &sitting{Exam: exam, began: time.Now(), ended: make([]*drill.Result, len(exam.Drills)),
-		typed: &drill.Session{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedBy()}}
-	shown := o.shown(s)
+	at := &examAttempt{Exam: exam, began: time.Now(), results: make([]*drill.Result, len(exam.Drills)),
+		saved: &drill.SavedSession{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedBy()}}
+	shown := o.dialogStreams(s)
 	for i := range exam.Drills {
-		var typed *drill.Session
+		var typed *drill.SavedSession
 		if from != nil {
-			if typed = exam.Typed(from, i); typed == nil {
+			if typed = exam.SessionFor(from, i); typed == nil {
 				continue
 			}
 		}
 		fmt.Fprintf(shown.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(exam.Drills), exam.Drills[i].Points,
-			at.left())
-		if err := at.take(i, o, s, shown, typed); err != nil {
+			at.timeLeftText())
+		if err := at.runDrill(i, o, s, shown, typed); err != nil {
 			return err
 		}
 	}
 	if exam.Sealed() {
-		fmt.Fprintln(shown.Out, session.HandIn(at.file, at.notes))
+		fmt.Fprintln(shown.Out, session.HandInMessage(at.file, at.notes))
 		return nil
 	}
-	result := exam.Result(seed, o.Student, at.ended)
+	result := exam.Result(seed, o.Student, at.results)
 	at.printResult(shown, result)
 	if o.Output == "json" {
 		if err := cli.WriteJSON(s.Out, result); err != nil {
@@ -68,37 +68,37 @@ func (o *Drill) sit(s *cli.Streams, exam *cli.Exam) error {
 }
 
 // runDrill runs drill i of the exam.
-func (at *sitting) take(i int, o *Drill, s, shown *cli.Streams, typed *drill.Session) error {
-	f, release, err := o.begin(s, shown, at.Inputs[i], typed)
+func (at *examAttempt) runDrill(i int, o *Drill, s, shown *cli.Streams, typed *drill.SavedSession) error {
+	f, release, err := o.runPrompt(s, shown, at.Inputs[i], typed)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	done := f.Drill.Played.Typed()
+	done := f.Drill.Played.Transcript()
 	done.Seed, done.Student = nil, "" // these are stored once, for the whole exam
-	at.typed.Drills = append(at.typed.Drills, *done)
-	at.typed.Minutes = int(time.Since(at.began).Minutes())
+	at.saved.Drills = append(at.saved.Drills, *done)
+	at.saved.Minutes = int(time.Since(at.began).Minutes())
 	if o.Session == "" {
-		if err := at.keep(); err != nil {
+		if err := at.save(); err != nil {
 			return err
 		}
 	}
 	release()
 	if !at.Sealed() {
-		f.Examine()
-		at.ended[i] = f.Drill.Result
+		f.FinishDrill()
+		at.results[i] = f.Drill.Result
 	}
 	fmt.Fprintln(shown.Out)
 	return nil
 }
 
 // timeLeftText describes the remaining time, or returns "" if the exam has no time limit.
-func (at *sitting) left() string {
+func (at *examAttempt) timeLeftText() string {
 	left := at.Minutes - int(time.Since(at.began).Minutes())
 	switch {
 	case at.Minutes == 0:
 		return ""
-	case len(at.typed.Drills) == 0:
+	case len(at.saved.Drills) == 0:
 		return fmt.Sprintf(" You have %d minutes for the exam.", at.Minutes)
 	case left <= 0:
 		return fmt.Sprintf(" The %d minutes of the exam are over. You can go on, and your teacher will see it.", at.Minutes)
@@ -107,19 +107,19 @@ func (at *sitting) left() string {
 }
 
 // save saves the commands so far, so that they survive a crash during the next drill.
-func (at *sitting) keep() error {
-	text, err := at.typed.Save()
+func (at *examAttempt) save() error {
+	text, err := at.saved.Save()
 	if err != nil {
 		return err
 	}
 	if at.file == "" || files.Replace(at.file, text) != nil {
-		at.file, at.notes = session.KeepAs(cmp.Or(at.typed.Student, at.Name+"-session"), text)
+		at.file, at.notes = session.SaveNewFile(cmp.Or(at.saved.Student, at.Name+"-session"), text)
 	}
 	return nil
 }
 
 // printResult prints the points for each drill and the checks that failed.
-func (at *sitting) printResult(s *cli.Streams, result *drill.Result) {
+func (at *examAttempt) printResult(s *cli.Streams, result *drill.Result) {
 	rows := [][]string{{"DRILL", "POINTS", "WHAT DID NOT HOLD"}}
 	for _, e := range result.Grade {
 		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.Line(e.Saw)})
@@ -131,6 +131,6 @@ func (at *sitting) printResult(s *cli.Streams, result *drill.Result) {
 	}
 	fmt.Fprintf(s.Out, "\n%s: %d of %d points.\n", verdict, result.Score, result.Max)
 	if at.file != "" {
-		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.Quoted(at.file))
+		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.file))
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // sessionOptions holds the options that ksim shell, drill and play have in common.
 type sessionOptions struct {
-	cli.Driver
+	cli.SessionOptions
 	Output cli.Choice
 }
 
@@ -26,9 +26,9 @@ func scenarioOr(args []string, fallback string) string {
 
 // open starts a session. If typed is not nil and the scenario is not sealed, the cluster runs the Kubernetes release
 // that those commands were recorded in, unless the scenario pins its own.
-func (o *sessionOptions) open(in cli.Input, typed *drill.Session) (*session.Session, error) {
+func (o *sessionOptions) open(in cli.Input, typed *drill.SavedSession) (*session.Session, error) {
 	if typed != nil && !in.Sealed() {
-		inRelease, err := typed.InItsRelease(in.Scenario)
+		inRelease, err := typed.WithRecordedRelease(in.Scenario)
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be played in the release of this session: %v", in.Word, err)
 		}
@@ -39,7 +39,7 @@ func (o *sessionOptions) open(in cli.Input, typed *drill.Session) (*session.Sess
 
 // readSession reads commands from a file or from standard input. It returns nil if the user types them at a terminal.
 // The file's seed and student apply unless the command line names others.
-func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) (*drill.Session, error) {
+func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) (*drill.SavedSession, error) {
 	if from == "" && s.InTerm && s.OutTerm {
 		return nil, nil
 	}
@@ -51,14 +51,14 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Input) 
 	if err != nil {
 		return nil, err
 	}
-	err = typed.For(in.Scenario)
+	err = typed.CheckDrill(in.Scenario)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, err)
 	}
-	if other := typed.OtherKsim(session.SavedBy()); other != "" {
-		s.Note("warning: %s was %s", name, session.Differs(other))
+	if other := typed.OtherVersion(session.SavedBy()); other != "" {
+		s.Note("warning: %s was %s", name, session.VersionMismatchWarning(other))
 	}
-	if o.Seed == nil && in.Moment.OwnSeed == nil && o.Student == "" {
+	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {
 		o.Seed, o.Student = typed.Seed, typed.Student
 	}
 	return typed, nil

@@ -44,13 +44,13 @@ func (o *Play) Do(s *cli.Streams, args []string) error {
 	if o.Listen || o.Dir != "" {
 		return o.listen(s, word)
 	}
-	f, err := o.Play(word)
+	f, err := o.OpenMoment(word)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	s.WarnOfLeftOut(f.Scenario)
-	s.WarnOfSettings(f.Scenario)
+	s.WarnAboutOmitted(f.Scenario)
+	s.WarnAboutSettings(f.Scenario)
 	if o.Print && o.Output == "json" {
 		return cli.WriteJSON(s.Out, cockpit.Summarize(f))
 	}
@@ -59,21 +59,21 @@ func (o *Play) Do(s *cli.Streams, args []string) error {
 		return nil
 	}
 	defer SaveUnfinishedDrill(s, f)
-	return ShowOnTerminal(s, f, cockpit.ReaderOf(f, true))
+	return ShowOnTerminal(s, f, cockpit.OptionsFor(f, true))
 }
 
 // ShowOnTerminal shows a session in the terminal UI until the user quits.
-func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Reader) error {
+func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options) error {
 	screen, err := tcell.NewScreen()
 	if err != nil {
 		return fmt.Errorf("ksim cannot draw on this terminal (TERM=%s): %v. TERM=xterm fits most terminals.",
 			s.Getenv("TERM"), err)
 	}
-	reader.Past = prompt.History()
-	_, release := s.Keys.Take() // claim Ctrl-C, so that the terminal is restored before ksim exits
-	err = cockpit.Fly(f, screen, reader)
+	reader.History = prompt.History()
+	_, release := s.Interrupts.Claim() // claim Ctrl-C, so that the terminal is restored before ksim exits
+	err = cockpit.RunOnScreen(f, screen, reader)
 	release()
-	prompt.SaveHistory(reader.Past)
+	prompt.SaveHistory(reader.History)
 	if errors.Is(err, cockpit.ErrInterrupted) {
 		return cli.StatusErrorf(cli.ExitInterrupted, "%v", err)
 	}
@@ -82,9 +82,9 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Reader) 
 
 // SaveUnfinishedDrill saves the commands of a drill that the user left without typing done, and says how to grade them.
 func SaveUnfinishedDrill(s *cli.Streams, f *session.Session) {
-	if d := f.Drill; d != nil && !d.Over && len(f.Acts) > 0 {
-		if file := f.Keep(); file != "" {
-			s.Note("You have not typed done. To grade what you typed so far:  %s", f.Replay(file))
+	if d := f.Drill; d != nil && !d.Over && len(f.Actions) > 0 {
+		if file := f.SaveDrill(); file != "" {
+			s.Note("You have not typed done. To grade what you typed so far:  %s", f.ReplayCommand(file))
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (o *Play) listen(s *cli.Streams, word string) error {
 	if o.Print || o.Student != "" {
 		return errors.New("--listen cannot be combined with --print or --student")
 	}
-	in, err := o.Live(word, true)
+	in, err := o.LoadForClients(word, true)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (o *Play) listen(s *cli.Streams, word string) error {
 		return err
 	}
 	defer server.Close()
-	server.Patient = true
-	clients := &cockpit.Clients{Serve: server.Run, Lines: server.Folder.ShortLines()}
-	return ShowOnTerminal(s, f, &cockpit.Reader{Clients: clients})
+	server.CallerDrivesCommands = true
+	clients := &cockpit.Clients{Serve: server.Run, EnvLines: server.ClientConfig.ShortExportLines()}
+	return ShowOnTerminal(s, f, &cockpit.Options{Clients: clients})
 }

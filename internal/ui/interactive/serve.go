@@ -23,27 +23,27 @@ import (
 
 // clientOptions holds the options that ksim serve and ksim test have in common.
 type clientOptions struct {
-	cli.Driver
+	cli.SessionOptions
 	Speed cli.Speed
-	Save  cli.File
+	Save  cli.OutputFile
 }
 
 // listen starts a session and opens its ports. The kubeconfig is written to folder, or to a temporary one if that is
 // empty.
 func (o *clientOptions) listen(s *cli.Streams, word, folder string,
 	checkExpectations bool) (*session.Session, *serve.Server, error) {
-	in, err := o.Live(word, o.Speed > 0)
+	in, err := o.LoadForClients(word, o.Speed > 0)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := o.Save.Check([]cli.Input{in}); err != nil {
 		return nil, nil, err
 	}
-	s.WarnOfLeftOut(in.Scenario)
-	s.WarnOfSettings(in.Scenario)
-	in.Moment.Script = true
-	in.Moment.Untold = true
-	in.Moment.Judged = checkExpectations
+	s.WarnAboutOmitted(in.Scenario)
+	s.WarnAboutSettings(in.Scenario)
+	in.Moment.NonInteractive = true
+	in.Moment.DiscardHistory = true
+	in.Moment.CheckExpectations = checkExpectations
 	f, err := o.Open(in)
 	if err != nil {
 		return nil, nil, err
@@ -54,7 +54,7 @@ func (o *clientOptions) listen(s *cli.Streams, word, folder string,
 		return nil, nil, err
 	}
 	if o.Speed > 1 {
-		s.Note("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFast)
+		s.Note("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.Speed, cockpit.TooFastWarning)
 	}
 	return f, server, nil
 }
@@ -66,7 +66,7 @@ func (o *clientOptions) save(s *cli.Streams, f *session.Session) error {
 		if err != nil {
 			return fmt.Errorf("--save: %v", err)
 		}
-		s.Note("saved with the digest %s; to replay it: %s", f.Digest(), f.Replay(o.Save.Path))
+		s.Note("saved with the digest %s; to replay it: %s", f.Digest(), f.ReplayCommand(o.Save.Path))
 	}
 	return nil
 }
@@ -85,35 +85,35 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	pressed, release := s.Keys.Take()
+	pressed, release := s.Interrupts.Claim()
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGTERM, syscall.SIGHUP)
 
-	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.Describe(f.Scenario.Spec))
-	fmt.Fprintln(s.Out, strings.Join(server.Folder.Lines(), "\n"))
+	s.Note("%s\nThe cluster is ready. In another terminal, type:", story.DescribeCluster(f.Scenario.Spec))
+	fmt.Fprintln(s.Out, strings.Join(server.ClientConfig.ExportLines(), "\n"))
 	s.Note("\nHere you can type commands of the simulation, such as: fault crash %s. exit or Ctrl-C ends it.",
 		f.Scenario.Spec.FirstControlPlane())
-	if drill.Is(f.Scenario) {
+	if drill.IsDrill(f.Scenario) {
 		s.Note("%s is a drill, but here only its steps happen. ksim drill has its task, its hints and its grade.",
 			f.Scenario.Name)
 	}
 	screen := &transcript{streams: s, session: f}
-	f.Terminal = &shell.Live{Stdout: screen, Stderr: screen}
+	f.Terminal = &shell.LiveIO{Stdout: screen, Stderr: screen}
 	typed, used := make(chan string), false
 	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.Speed), func() {
 		screen.announce()
 		switch {
-		case pressed() || len(ended) > 0, used && f.Over() && !f.Busy(): // only the user's exit stops the cluster, not one in a step
+		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.Busy(): // only the user's exit stops the cluster, not one in a step
 			stop()
 		case !f.Busy():
 			used = false
 			select {
 			case command := <-typed:
-				f.TypeBeside(command)
+				f.TypeAlongsideSteps(command)
 				used = true
 			default:
 			}
@@ -139,8 +139,8 @@ type transcript struct {
 
 // announce prints the steps that have started since the last call.
 func (t *transcript) announce() {
-	for _, step := range t.session.Begun(t.announced) {
-		t.streams.Note("%s $ %s", scenario.Clock(step.T), story.FirstLine(step.Command))
+	for _, step := range t.session.StartedSteps(t.announced) {
+		t.streams.Note("%s $ %s", scenario.FormatClock(step.T), story.FirstLine(step.Command))
 		t.announced++
 	}
 }
@@ -156,17 +156,17 @@ func (t *transcript) Write(text []byte) (int, error) {
 // readCommands reads shell commands from standard input and sends them on typed, until the input ends.
 func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 	cli.ReadInBackground()
-	for lines, begun, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
+	for lines, partial, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
 		line, err := lines.ReadString('\n')
 		if s.InTerm && errors.Is(err, syscall.EIO) { // ksim is a background job; retry until the user types fg
 			time.Sleep(200 * time.Millisecond)
 			continue
 		}
 		var commands []string
-		commands, begun = shell.Commands(begun + strings.TrimRight(line, "\r\n") + "\n")
+		commands, partial = shell.SplitCommands(partial + strings.TrimRight(line, "\r\n") + "\n")
 		more = err == nil
-		if !more && strings.TrimSpace(begun) != "" { // pass on the incomplete command, so that the shell reports the syntax error
-			commands = append(commands, begun)
+		if !more && strings.TrimSpace(partial) != "" { // pass on the incomplete command, so that the shell reports the syntax error
+			commands = append(commands, partial)
 		}
 		for _, command := range commands {
 			select {

@@ -16,7 +16,7 @@ import (
 type Shell struct {
 	sessionOptions
 	At               *time.Duration // nil means the start of the scenario
-	Transcript, Save cli.File
+	Transcript, Save cli.OutputFile
 }
 
 // Do opens the prompt of a cluster, or runs a script there.
@@ -31,13 +31,13 @@ func (o *Shell) Do(s *cli.Streams, args []string) error {
 	if err := o.Transcript.Check([]cli.Input{in}); err != nil {
 		return err
 	}
-	s.WarnOfLeftOut(in.Scenario)
-	s.WarnOfSettings(in.Scenario)
+	s.WarnAboutOmitted(in.Scenario)
+	s.WarnAboutSettings(in.Scenario)
 	typed, err := o.readSession(s, "", in)
 	if err != nil {
 		return err
 	}
-	in.Moment.Script = typed != nil
+	in.Moment.NonInteractive = typed != nil
 	in.Moment.At = ptr.Deref(o.At, in.Moment.At)
 	f, err := o.open(in, typed)
 	if err != nil {
@@ -55,13 +55,13 @@ func (o *Shell) Do(s *cli.Streams, args []string) error {
 	}
 	status := 0
 	if typed == nil {
-		s.Note("%s", story.Describe(in.Spec))
+		s.Note("%s", story.DescribeCluster(in.Spec))
 		s.Note("The cluster is ready. Type help for what to try first; Ctrl-D leaves.")
-		if err := p.Talk(); err != nil {
+		if err := p.RunInteractive(); err != nil {
 			return err
 		}
 	} else {
-		status = p.Play(typed.Lines())
+		status = p.RunScript(typed.Lines())
 	}
 	if o.Save.Path != "" {
 		err := f.SaveOver(o.Save.Path)
@@ -69,7 +69,7 @@ func (o *Shell) Do(s *cli.Streams, args []string) error {
 			return fmt.Errorf("--save: %v", err)
 		}
 		if in.Dump != nil { // the replay command also needs the cluster dump's files
-			s.Note("saved; to replay it: %s", f.Replay(o.Save.Path))
+			s.Note("saved; to replay it: %s", f.ReplayCommand(o.Save.Path))
 		}
 	}
 	if status != cli.ExitOK {

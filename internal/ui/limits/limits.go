@@ -22,7 +22,7 @@ import (
 // but at most three quarters of the installed memory.
 func ForCommand() fence.Limits {
 	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
-	if installed := fence.Installed(); installed > 0 {
+	if installed := fence.TotalMemory(); installed > 0 {
 		memory = min(memory, installed/4*3)
 	}
 	return fence.Limits{Memory: memory, Time: 10 * time.Minute}
@@ -33,8 +33,8 @@ func ForCommand() fence.Limits {
 // again in this process. It returns nil if the command is to run here.
 func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	// grade limits its own workers, and the other commands run for as long as the user wants.
-	unlimited := []string{grading.Worker, "grade", "play", "serve", "test"}
-	if s.Stdout == nil || fence.Inside() || slices.Contains(unlimited, c.Name()) {
+	unlimited := []string{grading.WorkerCommand, "grade", "play", "serve", "test"}
+	if s.Stdout == nil || fence.IsChildOrDisabled() || slices.Contains(unlimited, c.Name()) {
 		return nil
 	}
 	files := filesOf(s, c, args)
@@ -45,12 +45,12 @@ func Enforce(s *cli.Streams, c *cobra.Command, args []string) error {
 	if isLongRunning(c) {
 		limits.Time = 0
 	}
-	child, err := fence.Start(os.Args[1:], limits, fence.Share)
+	child, err := fence.Start(os.Args[1:], limits, fence.InheritStdio)
 	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
 	}
 	err = child.Wait()
-	var over *fence.OverError
+	var over *fence.LimitError
 	if errors.As(err, &over) {
 		return fmt.Errorf("%s: ended, because %v. If the file is not to blame, see ksim help limits",
 			strings.Join(files, ", "), over)
@@ -70,7 +70,7 @@ func filesOf(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
 		files = append(files, cli.StandardInput)
 	}
 	words := slices.Clone(args)
-	for _, flag := range cli.Given(c) {
+	for _, flag := range cli.ChangedFlags(c) {
 		_, value, _ := strings.Cut(flag, "=")
 		words = append(words, value)
 	}

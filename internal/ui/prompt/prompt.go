@@ -38,54 +38,54 @@ type Prompt struct {
 	Session    *session.Session
 	Transcript io.Writer // receives a copy of all input and output; may be nil
 
-	person  reader // reads the user's input; nil if the commands come from a script
-	status  int    // exit status of the latest command
-	aborted bool   // Ctrl-C was pressed while a command was reading from the terminal
-	warned  bool   // the user was warned that exiting the shell ends the drill
+	user    lineReader // reads the user's input; nil if the commands come from a script
+	status  int        // exit status of the latest command
+	aborted bool       // Ctrl-C was pressed while a command was reading from the terminal
+	warned  bool       // the user was warned that exiting the shell ends the drill
 }
 
 // lineReader reads the lines that a user types. It returns io.EOF for Ctrl-D and liner.ErrPromptAborted for Ctrl-C.
-type reader interface {
-	line(prompt string) (string, error)
+type lineReader interface {
+	readLine(prompt string) (string, error)
 }
 
 // RunInteractive reads commands from the terminal until the user exits or the drill is over. It fails if the terminal
 // cannot be set up.
-func (p *Prompt) Talk() error {
+func (p *Prompt) RunInteractive() error {
 	terminal, err := newTerminal(p.Session)
 	if err != nil {
 		return err
 	}
-	_, release := p.Keys.Take() // in a narrow terminal, Ctrl-C arrives as a signal
+	_, release := p.Interrupts.Claim() // in a narrow terminal, Ctrl-C arrives as a signal
 	defer func() {
-		SaveHistory(terminal.past)
+		SaveHistory(terminal.history)
 		_ = terminal.Close() // nothing can be done if restoring the terminal fails
 		release()
 	}()
-	p.talk(terminal)
+	p.readEvalLoop(terminal)
 	return nil
 }
 
-func (p *Prompt) talk(person reader) {
-	p.person = person
-	p.attach(p.answer)
-	for begun := ""; !p.Session.Over(); {
-		prompt := p.prompt()
-		if begun != "" {
+func (p *Prompt) readEvalLoop(person lineReader) {
+	p.user = person
+	p.attach(p.readInput)
+	for partial := ""; !p.Session.PromptClosed(); {
+		prompt := p.promptText()
+		if partial != "" {
 			prompt = "> "
 		}
-		line, err := person.line(prompt)
+		line, err := person.readLine(prompt)
 		switch {
 		case errors.Is(err, liner.ErrPromptAborted):
-			begun = ""
+			partial = ""
 			continue
-		case errors.Is(err, io.EOF) && begun != "":
+		case errors.Is(err, io.EOF) && partial != "":
 			p.Note("bash: syntax error: unexpected end of file")
-			begun = ""
+			partial = ""
 			continue
 		case errors.Is(err, io.EOF) && p.Session.Shell().Nested(): // Ctrl-D exits the innermost shell
 			line = "exit"
-		case errors.Is(err, io.EOF) && !p.leaves():
+		case errors.Is(err, io.EOF) && !p.confirmExit():
 			continue
 		case errors.Is(err, io.EOF) && p.Session.Drill != nil: // record "done", so that the saved session is recognizably complete
 			fmt.Fprintln(p.Out)
@@ -94,22 +94,22 @@ func (p *Prompt) talk(person reader) {
 			fmt.Fprintln(p.Out)
 			return
 		}
-		commands, rest := shell.Commands(begun + line + "\n")
-		begun = rest
+		commands, rest := shell.SplitCommands(partial + line + "\n")
+		partial = rest
 		for _, command := range commands {
-			p.enter(runner.Line{Run: command})
+			p.runLine(runner.RecordedCommand{Run: command})
 		}
 	}
 }
 
 // RunScript runs the lines of a script and returns the exit status of the last command.
-func (p *Prompt) Play(script []runner.Line) (status int) {
+func (p *Prompt) RunScript(script []runner.RecordedCommand) (status int) {
 	p.attach(nil)
 	for _, line := range script {
-		p.enter(line)
+		p.runLine(line)
 	}
 	if p.Session.Drill != nil { // add "done" automatically, so that the saved session is recognizably complete
-		p.Session.Enter(runner.Line{Run: "done"}, nil)
+		p.Session.Enter(runner.RecordedCommand{Run: "done"}, nil)
 	}
 	return p.status
 }
@@ -118,26 +118,26 @@ func (p *Prompt) attach(typist func() (string, bool)) {
 	if p.Transcript == nil {
 		p.Transcript = io.Discard
 	}
-	p.Session.Terminal = &shell.Live{Stdout: p.also(cli.Exact(p.Out, p.OutTerm)),
-		Stderr: p.also(cli.Exact(p.Err, p.ErrTerm)), Typist: typist}
+	p.Session.Terminal = &shell.LiveIO{Stdout: p.teeTranscript(cli.RawWriter(p.Out, p.OutTerm)),
+		Stderr: p.teeTranscript(cli.RawWriter(p.Err, p.ErrTerm)), ReadLine: typist}
 }
 
 // teeTranscript returns a writer that writes to both w and the transcript.
-func (p *Prompt) also(w io.Writer) io.Writer { return io.MultiWriter(w, p.Transcript) }
+func (p *Prompt) teeTranscript(w io.Writer) io.Writer { return io.MultiWriter(w, p.Transcript) }
 
 // promptText returns the prompt, which shows the time, the machine and the directory.
-func (p *Prompt) prompt() string {
-	clock := scenario.Clock(p.Session.Now())
+func (p *Prompt) promptText() string {
+	clock := scenario.FormatClock(p.Session.Now())
 	if d := p.Session.Drill; d != nil {
-		clock = scenario.Clock(p.Session.Now().Truncate(time.Second)) + " of " + scenario.Clock(d.Played.Limit())
+		clock = scenario.FormatClock(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatClock(d.Played.TimeLimit())
 	}
-	machine, dir := p.Session.Shell().At()
+	machine, dir := p.Session.Shell().Location()
 	return printable.Line(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))
 }
 
 // readInput reads a line of standard input for the running command.
-func (p *Prompt) answer() (line string, more bool) {
-	line, err := p.person.line("")
+func (p *Prompt) readInput() (line string, more bool) {
+	line, err := p.user.readLine("")
 	if p.aborted = errors.Is(err, liner.ErrPromptAborted); err != nil {
 		return "", false
 	}
@@ -147,7 +147,7 @@ func (p *Prompt) answer() (line string, more bool) {
 
 // confirmExit reports whether the user may exit the shell. The first time that this would end a drill, it prints a
 // warning and returns false.
-func (p *Prompt) leaves() bool {
+func (p *Prompt) confirmExit() bool {
 	if p.Session.Drill == nil || p.Session.Shell().Nested() || p.warned {
 		return true
 	}
@@ -157,22 +157,22 @@ func (p *Prompt) leaves() bool {
 }
 
 // runLine runs a line and waits for its command to finish. Lines are ignored once the session is over.
-func (p *Prompt) enter(line runner.Line) {
-	if p.Session.Over() {
+func (p *Prompt) runLine(line runner.RecordedCommand) {
+	if p.Session.PromptClosed() {
 		return
 	}
-	shown := p.prompt() + line.Run
+	shown := p.promptText() + line.Run
 	fmt.Fprintln(p.Transcript, shown)
-	if p.person == nil && p.Session.Drill != nil {
+	if p.user == nil && p.Session.Drill != nil {
 		fmt.Fprintln(p.Out, shown)
 	}
-	if p.answers(line.Run) {
+	if p.runBuiltin(line.Run) {
 		return
 	}
-	interrupted, release := p.Keys.Take()
+	interrupted, release := p.Interrupts.Claim()
 	defer release()
-	if p.person != nil {
-		typed, said := p.Session.Edited(p.Session.Now(), line.Run, files.Edit)
+	if p.user != nil {
+		typed, said := p.Session.ResolveEdit(p.Session.Now(), line.Run, files.Edit)
 		if typed == "" {
 			p.Note("%s", said)
 			return
@@ -189,28 +189,28 @@ func (p *Prompt) enter(line runner.Line) {
 		p.aborted = false
 		return aborted || tooLong()
 	})
-	p.status = p.Session.Exit()
-	if hint := p.Session.Said(); hint != "" {
-		story.Markdown(p.Out, p.Style("auto"), hint)
+	p.status = p.Session.ExitStatus()
+	if hint := p.Session.TakeOutput(); hint != "" {
+		story.WriteMarkdown(p.Out, p.Style("auto"), hint)
 	}
 }
 
 // helpText is the output of "help" at the prompt. It fits a terminal of 80 columns and 24 lines.
 //
 //go:embed help.txt
-var firstHelp string
+var helpText string
 
 // errUsage is returned by a built-in command for invalid arguments. The prompt then shows the command's help.
 var errUsage = errors.New("wrong arguments")
 
 // builtin is a command of the prompt itself, which scenario steps cannot use. It takes no virtual time.
-type word struct {
-	help     string // usage and description
-	personal bool   // the command is not available in scripts
-	run      func(p *Prompt, args []string) (output string, err error)
+type builtin struct {
+	help            string // usage and description
+	interactiveOnly bool   // the command is not available in scripts
+	run             func(p *Prompt, args []string) (output string, err error)
 }
 
-var words = map[string]word{
+var builtins = map[string]builtin{
 	"save": {`usage: save FILE     such as: save mine.yaml
   write this session as a scenario that replays it`, false, (*Prompt).save},
 	"why": {`usage: why OBJECT [--at TIME] [-v]     such as: why node/worker-1 --at 3m
@@ -222,36 +222,36 @@ var words = map[string]word{
 }
 
 // runBuiltin runs a built-in command of the prompt or drill, and reports whether command was one.
-func (p *Prompt) answers(command string) bool {
+func (p *Prompt) runBuiltin(command string) bool {
 	fields := strings.Fields(command)
 	if len(fields) == 0 {
 		return true
 	}
 	name, args, command := fields[0], fields[1:], strings.Join(fields, " ")
-	if name == "exit" && p.person != nil && !p.leaves() {
+	if name == "exit" && p.user != nil && !p.confirmExit() {
 		return true
 	}
 	p.warned = p.warned && name == "exit"
-	text, answered := p.Session.Answer(command)
-	own, known := words[name]
+	text, answered := p.Session.AnswerDrillQuery(command)
+	own, known := builtins[name]
 	var err error
 	switch {
 	case answered && name == "task":
-		story.Markdown(p.also(p.Out), p.Style("auto"), text)
+		story.WriteMarkdown(p.teeTranscript(p.Out), p.Style("auto"), text)
 		return true
 	case answered:
 	case command == "help":
-		text = firstHelp
-	case name == "help" && words[strings.Join(args, " ")].help != "":
-		text = words[args[0]].help + "\n"
-	case command == "clear" && p.person != nil && p.OutTerm:
-		fmt.Fprint(cli.Exact(p.Out, false), "\x1b[H\x1b[2J\x1b[3J")
-	case !known || own.personal && p.person == nil:
+		text = helpText
+	case name == "help" && builtins[strings.Join(args, " ")].help != "":
+		text = builtins[args[0]].help + "\n"
+	case command == "clear" && p.user != nil && p.OutTerm:
+		fmt.Fprint(cli.RawWriter(p.Out, false), "\x1b[H\x1b[2J\x1b[3J")
+	case !known || own.interactiveOnly && p.user == nil:
 		return false
 	default:
 		text, err = own.run(p, args)
 	}
-	fmt.Fprint(p.also(p.Out), text)
+	fmt.Fprint(p.teeTranscript(p.Out), text)
 	switch p.status = cli.ExitOK; {
 	case err == nil:
 	case errors.Is(err, errUsage):
@@ -268,7 +268,7 @@ func (p *Prompt) save(args []string) (string, error) {
 	if len(args) != 1 || strings.HasPrefix(args[0], "-") {
 		return "", errUsage
 	}
-	if p.person == nil {
+	if p.user == nil {
 		return "", errors.New("works only for a person at the prompt: what is played from a file writes no files here " +
 			"(see ksim shell --save)")
 	}
@@ -314,26 +314,26 @@ func (p *Prompt) redo(args []string) (string, error) {
 const (
 	// fullSpeedTime is how long a command runs at full speed, in addition to the durations in its arguments. A heuristic:
 	// longer than most commands take, and a small part of a drill's time limit.
-	patience = time.Minute
+	fullSpeedTime = time.Minute
 	// throttledSpeed is the multiple of real time at which a command runs after fullSpeedTime. A heuristic: ten minutes
 	// pass in one.
-	slow = 10
+	throttledSpeed = 10
 	// scriptCommandTimeout is how long a script's command may run, in addition to the durations in its arguments.
-	longest = 12 * time.Hour
+	scriptCommandTimeout = 12 * time.Hour
 )
 
 // pace throttles virtual time while a command runs, so that the user can follow and interrupt it. Otherwise a drain
 // blocked by a PDB would use up a drill's time limit before anyone could press Ctrl-C. The returned function is called
 // after each event, and returns true if a script's command has timed out.
 func (p *Prompt) pace(command string) func() bool {
-	named, began := timesIn(command), p.Session.Now()
-	fast := patience + named // how long the command runs at full speed
+	named, began := sumDurations(command), p.Session.Now()
+	fast := fullSpeedTime + named // how long the command runs at full speed
 	switch {
-	case p.person == nil:
-		fast = longest + named
+	case p.user == nil:
+		fast = scriptCommandTimeout + named
 	case !p.OutTerm || strings.HasPrefix(command, "wait "):
 		fast = story.Never
-	case session.Watches(command):
+	case session.IsWatch(command):
 		fast = 0
 	}
 	var since time.Time // wall-clock time at which throttling began
@@ -341,17 +341,17 @@ func (p *Prompt) pace(command string) func() bool {
 		more := p.Session.Now() - began - fast
 		if more < 0 {
 			return false
-		} else if p.person == nil {
+		} else if p.user == nil {
 			p.Note("ended after %s, because a script cannot press Ctrl-C", fast)
 			fast = story.Never
 			return true
 		}
 		if since.IsZero() {
 			if since = time.Now(); fast > 0 {
-				p.Note("still running after %s of the cluster's time; Ctrl-C stops it", scenario.Duration(fast))
+				p.Note("still running after %s of the cluster's time; Ctrl-C stops it", scenario.FormatDuration(fast))
 			}
 		}
-		if ahead := more/slow - time.Since(since); ahead > time.Millisecond {
+		if ahead := more/throttledSpeed - time.Since(since); ahead > time.Millisecond {
 			time.Sleep(min(ahead, 100*time.Millisecond)) // sleep briefly, so that Ctrl-C stays responsive
 		}
 		return false
@@ -359,18 +359,18 @@ func (p *Prompt) pace(command string) func() bool {
 }
 
 var (
-	lengths = regexp.MustCompile(`\b(?:\d+[dhms])+\b|(?:\bsleep|--timeout|--grace-period)[ =]\d+\b`)
-	numbers = regexp.MustCompile(`(\d+)([dhms]?)`)
+	durationPattern     = regexp.MustCompile(`\b(?:\d+[dhms])+\b|(?:\bsleep|--timeout|--grace-period)[ =]\d+\b`)
+	durationPartPattern = regexp.MustCompile(`(\d+)([dhms]?)`)
 )
 
 // sumDurations returns the sum of the durations in a command, such as 5m in "wait 5m" and 30s in "sleep 30". A command
 // that takes much longer is most likely waiting for something that never happens.
-func timesIn(command string) time.Duration {
+func sumDurations(command string) time.Duration {
 	const most = 100 * 365 * 24 * time.Hour
 	units := map[string]float64{"d": 24 * 60 * 60, "h": 60 * 60, "m": 60, "s": 1, "": 1}
 	seconds := 0.0
-	for _, found := range lengths.FindAllString(command, -1) {
-		for _, number := range numbers.FindAllStringSubmatch(found, -1) {
+	for _, found := range durationPattern.FindAllString(command, -1) {
+		for _, number := range durationPartPattern.FindAllStringSubmatch(found, -1) {
 			n, _ := strconv.ParseFloat(number[1], 64) // on overflow the result is +Inf, which is capped below
 			seconds += n * units[number[2]]
 		}

@@ -18,9 +18,9 @@ import (
 )
 
 // scriptedReader is a lineReader that returns predefined lines. "^D" stands for Ctrl-D.
-type fingers struct{ lines []string }
+type scriptedReader struct{ lines []string }
 
-func (f *fingers) line(string) (string, error) {
+func (f *scriptedReader) readLine(string) (string, error) {
 	line := f.lines[0]
 	if f.lines = f.lines[1:]; line == "^D" {
 		return "", io.EOF
@@ -29,31 +29,31 @@ func (f *fingers) line(string) (string, error) {
 }
 
 const (
-	sandbox = "ksim: 1\nname: small\ncluster: {topology: single, workers: 1}\n"
-	exam    = sandbox + "timeLimit: 5m\ngrade: [{name: on, points: 1, finally: 'machines[\"worker-1\"].up'}]\n"
+	sandboxScenario = "ksim: 1\nname: small\ncluster: {topology: single, workers: 1}\n"
+	drillScenario   = sandboxScenario + "timeLimit: 5m\ngrade: [{name: on, points: 1, finally: 'machines[\"worker-1\"].up'}]\n"
 )
 
 // typeLines types lines at an interactive prompt and returns the output. With drillScenario, the session is a drill.
-func talk(t *testing.T, sc string, lines ...string) (string, *Prompt) {
+func typeLines(t *testing.T, sc string, lines ...string) (string, *Prompt) {
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(sc)})
 	require.NoError(t, err)
 	options := session.Options{Seed: 1}
-	if sc == exam {
-		options.Drill, options.Word = "drill", "small.yaml"
+	if sc == drillScenario {
+		options.Drill, options.ScenarioName = "drill", "small.yaml"
 	}
 	f, err := session.New(s, options)
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	var out bytes.Buffer
 	p := &Prompt{Session: f, Streams: &cli.Streams{Out: &out, Err: &out, Getenv: func(string) string { return "" }}}
-	typed := &fingers{lines}
-	p.talk(typed)
+	typed := &scriptedReader{lines}
+	p.readEvalLoop(typed)
 	assert.Empty(t, typed.lines)
 	return out.String(), p
 }
 
 func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
-	out, _ := talk(t, sandbox, "ssh cp-1", "hostname", "sudo -i", "if true", "^D", "^D", "hostname", "^D",
+	out, _ := typeLines(t, sandboxScenario, "ssh cp-1", "hostname", "sudo -i", "if true", "^D", "^D", "hostname", "^D",
 		"hostname", "^D")
 	assert.Equal(t, "cp-1\nbash: syntax error: unexpected end of file\nlogout\ncp-1\n"+
 		"logout\nConnection to cp-1 closed.\nadmin\n\n", out)
@@ -65,25 +65,25 @@ func TestASavedSessionReplays(t *testing.T) {
 	play := func(p *Prompt) *runner.Result {
 		again, err := scenario.Parse(scenario.Source{Name: "saved", Data: p.Session.Save()})
 		require.NoError(t, err)
-		_, result, err := runner.Play(again, runner.Options{})
+		_, result, err := runner.Execute(again, runner.Options{})
 		require.NoError(t, err)
 		return result
 	}
-	out, p := talk(t, sandbox, "cat > note", "first", "second", "^D", "vi note",
+	out, p := typeLines(t, sandboxScenario, "cat > note", "first", "second", "^D", "vi note",
 		"read -r word; cat note; echo $word", "hello", "^D")
 	assert.Equal(t, "1st\nsecond\nhello\n\n", out)
 	assert.Equal(t, "1st\nsecond\nhello\n", play(p).Steps[2].Stdout)
 
-	out, p = talk(t, sandbox, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
+	out, p = typeLines(t, sandboxScenario, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
 		"fault crash worker-1", "sleep 60", "undo", "undo", "ssh -t cp-1 vi other", "ssh cp-1 cat note other", "^D")
 	assert.Equal(t, "logout\nConnection to cp-1 closed.\n"+
 		"undone: sleep 60\nundone: fault crash worker-1\n1st\n1st\n\n", out)
-	assert.Equal(t, p.Session.Run.Report().Log.Digest(), play(p).Digest)
+	assert.Equal(t, p.Session.InteractiveRun.Report().Log.Digest(), play(p).Digest)
 }
 
 // New users type help first, so it must fit on one screen and list the commands that are specific to ksim.
 func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
-	out, _ := talk(t, sandbox, "help", "^D")
+	out, _ := typeLines(t, sandboxScenario, "help", "^D")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	assert.Less(t, len(lines), 24)
 	for _, line := range lines {
@@ -92,7 +92,7 @@ func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 	for _, command := range []string{"fault crash", "wait ", "why ", "save ", "undo ", "kubectl ", "ssh "} {
 		assert.Contains(t, out, "\n  "+command)
 	}
-	out, _ = talk(t, sandbox, "help save", "help wait", "grep --help", "help all", "help nothing", "save --help", "^D")
+	out, _ = typeLines(t, sandboxScenario, "help save", "help wait", "grep --help", "help all", "help nothing", "save --help", "^D")
 	assert.Contains(t, out, "usage: save FILE")
 	assert.Contains(t, out, "Usage: wait TIME")
 	assert.Contains(t, out, "Usage: grep [-i]")
@@ -103,25 +103,25 @@ func TestHelpAtThePromptFitsASmallTerminal(t *testing.T) {
 
 // The first Ctrl-D in a drill only prints a warning, so that a slip does not end a long drill.
 func TestCtrlDEndsADrillTheSecondTime(t *testing.T) {
-	out, p := talk(t, exam, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
+	out, p := typeLines(t, drillScenario, "^D", "ssh cp-1", "^D", "hostname", "^D", "^D")
 	assert.Contains(t, string(p.Session.Save()), "- done\n", "who reads the session knows that it is whole")
 	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
 	assert.Contains(t, out, "Connection to cp-1 closed.\nadmin\n")
-	out, _ = talk(t, exam, "ssh cp-1", "exit", "exit", "hostname", "exit", "exit")
+	out, _ = typeLines(t, drillScenario, "ssh cp-1", "exit", "exit", "hostname", "exit", "exit")
 	assert.Equal(t, 2, strings.Count(out, "That ends the drill"))
 }
 
 // The time limit ends a drill even in the middle of a command, and no more input is read.
-func TestTheTimeLimitEndsTheDrillOfAPerson(t *testing.T) {
-	out, p := talk(t, exam, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
+func TestTimeLimitEndsInteractiveDrill(t *testing.T) {
+	out, p := typeLines(t, drillScenario, "why node/worker-1", "sleep 280", "status", "sleep 60; echo late")
 	assert.Contains(t, out, "why does not work in a drill")
 	assert.Contains(t, out, "0:20 of 5:00 left")
 	assert.NotContains(t, out, "late")
-	assert.Equal(t, "5:00 of 5:00 root@admin:~# ", p.prompt())
+	assert.Equal(t, "5:00 of 5:00 root@admin:~# ", p.promptText())
 }
 
 // The durations in a command's arguments extend how long it may run before ksim treats it as hung.
-func TestCommandsNameHowLongTheyTake(t *testing.T) {
+func TestSumDurationsParsesCommandArguments(t *testing.T) {
 	for command, want := range map[string]time.Duration{
 		"kubectl delete pod web-7c-5s87c":                      0,
 		"wait 1h30m":                                           90 * time.Minute,
@@ -130,6 +130,6 @@ func TestCommandsNameHowLongTheyTake(t *testing.T) {
 		"kubectl drain worker-1 --grace-period 20 --timeout=5": 25 * time.Second,
 		"sleep 99999999999999999999":                           100 * 365 * 24 * time.Hour,
 	} {
-		assert.Equal(t, want, timesIn(command), command)
+		assert.Equal(t, want, sumDurations(command), command)
 	}
 }

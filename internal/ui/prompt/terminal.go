@@ -15,8 +15,8 @@ import (
 // terminal is a lineReader with line editing, tab completion, and a history that Ctrl-R searches.
 type terminal struct {
 	*liner.State
-	past          []string          // command history, oldest first
-	usual, editor liner.ModeApplier // terminal modes for running commands and for editing a line
+	history              []string          // command history, oldest first
+	normalMode, editMode liner.ModeApplier // terminal modes for running commands and for editing a line
 }
 
 func newTerminal(s *session.Session) (*terminal, error) {
@@ -24,9 +24,9 @@ func newTerminal(s *session.Session) (*terminal, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &terminal{past: History(), usual: usual}
+	t := &terminal{history: History(), normalMode: usual}
 	t.State = liner.NewLiner() // NewLiner switches the terminal mode
-	t.editor, err = liner.TerminalMode()
+	t.editMode, err = liner.TerminalMode()
 	if err != nil {
 		return nil, err
 	}
@@ -48,22 +48,22 @@ func newTerminal(s *session.Session) (*terminal, error) {
 		}
 		return head[:from], words, tail
 	})
-	for _, line := range t.past {
+	for _, line := range t.history {
 		t.AppendHistory(line)
 	}
 	return t, nil
 }
 
 // readLine implements lineReader. Input for a running command has no prompt and is not added to the history.
-func (t *terminal) line(prompt string) (string, error) {
-	if err := t.editor.ApplyMode(); err != nil {
+func (t *terminal) readLine(prompt string) (string, error) {
+	if err := t.editMode.ApplyMode(); err != nil {
 		return "", err
 	}
-	defer func() { _ = t.usual.ApplyMode() }() // nothing can be done if restoring the mode fails
+	defer func() { _ = t.normalMode.ApplyMode() }() // nothing can be done if restoring the mode fails
 	text, err := t.Prompt(prompt)
 	if err == nil && prompt != "" && strings.TrimSpace(text) != "" {
 		t.AppendHistory(text)
-		t.past = append(t.past, text)
+		t.history = append(t.history, text)
 	}
 	return text, err
 }

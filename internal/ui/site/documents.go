@@ -18,15 +18,15 @@ import (
 
 // document is a documentation file rendered as a page. The guide's documents are the chapters of the course.
 type document struct {
-	file        string // path relative to the docs directory
-	Path, Title string // path and title of the document's page
-	markdown    string // the Markdown text after the title
-	first       string // the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
-	*theme             // the lessons and drills of a chapter; nil for other documents
+	file           string // path relative to the docs directory
+	Path, Title    string // path and title of the document's page
+	markdown       string // the Markdown text after the title
+	initialMoment  string // the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
+	*scenarioGroup        // the lessons and drills of a chapter; nil for other documents
 }
 
 // loadDocuments returns the documents for a site with the whole library, starting with the chapters of the guide.
-func documentsOf() ([]*document, error) {
+func loadDocuments() ([]*document, error) {
 	var all []*document
 	chapters, err := fs.Glob(docs.Files, "guide/[0-9]*.md")
 	if err != nil {
@@ -37,10 +37,10 @@ func documentsOf() ([]*document, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.first = sandbox
+		d.initialMoment = defaultScenario
 		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
-			part := parts.FindStringSubmatch(shell[0])
-			d.first = opens(part[3], part[4])
+			part := commandPartsPattern.FindStringSubmatch(shell[0])
+			d.initialMoment = shellMoment(part[3], part[4])
 		}
 		all = append(all, d)
 	}
@@ -68,24 +68,24 @@ func readDocument(file, folder string) (*document, error) {
 }
 
 var (
-	comment = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
-	link    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
+	commentPattern = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
+	linkPattern    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
 	// commandPattern matches a ksim command, either inline or as a code block of its own.
-	command = regexp.MustCompile("`" + ksim + "`|(?m)^```\n" + ksim + "\n```$")
-	parts   = regexp.MustCompile(ksim)
+	commandPattern      = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
+	commandPartsPattern = regexp.MustCompile(ksimCommandExpr)
 )
 
-const ksim = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
+const ksimCommandExpr = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
 
 // render converts a document to HTML. It points links at other pages of the site, and links each ksim command to the
 // page that runs it.
-func (w *writer) render(d *document) (template.HTML, error) {
+func (w *siteWriter) render(d *document) (template.HTML, error) {
 	if err := w.copyImages(d); err != nil {
 		return "", err
 	}
-	text := link.ReplaceAllStringFunc(comment.ReplaceAllString(d.markdown, ""), func(text string) string {
-		part := link.FindStringSubmatch(text)
-		to := w.pageOf(path.Join(path.Dir(d.file), part[2]))
+	text := linkPattern.ReplaceAllStringFunc(commentPattern.ReplaceAllString(d.markdown, ""), func(text string) string {
+		part := linkPattern.FindStringSubmatch(text)
+		to := w.sitePathOf(path.Join(path.Dir(d.file), part[2]))
 		switch {
 		case part[2] == "":
 			return text
@@ -96,9 +96,9 @@ func (w *writer) render(d *document) (template.HTML, error) {
 		}
 		return "[" + part[1] + "](../../" + to + part[3] + ")"
 	})
-	text = command.ReplaceAllStringFunc(text, func(text string) string {
-		part := parts.FindStringSubmatch(text)
-		if to := w.runs(part[2], part[3], part[4], d.theme != nil); to != "" {
+	text = commandPattern.ReplaceAllStringFunc(text, func(text string) string {
+		part := commandPartsPattern.FindStringSubmatch(text)
+		if to := w.commandLink(part[2], part[3], part[4], d.scenarioGroup != nil); to != "" {
 			return "[`" + part[1] + "`](" + to + ")"
 		}
 		return text
@@ -109,12 +109,12 @@ func (w *writer) render(d *document) (template.HTML, error) {
 	if err := reader.Convert([]byte(text), &out); err != nil {
 		return "", err
 	}
-	return template.HTML(fitting.Replace(out.String())), nil
+	return template.HTML(accessibilityReplacer.Replace(out.String())), nil
 }
 
 // copyImages adds a document's linked images to the site.
-func (w *writer) copyImages(d *document) error {
-	for _, part := range link.FindAllStringSubmatch(comment.ReplaceAllString(d.markdown, ""), -1) {
+func (w *siteWriter) copyImages(d *document) error {
+	for _, part := range linkPattern.FindAllStringSubmatch(commentPattern.ReplaceAllString(d.markdown, ""), -1) {
 		file := path.Join(path.Dir(d.file), part[2])
 		if path.Ext(file) != ".svg" {
 			continue
@@ -129,11 +129,11 @@ func (w *writer) copyImages(d *document) error {
 }
 
 // accessibilityReplacer makes wide blocks scrollable on phones, and avoids empty table headers for screen readers.
-var fitting = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
+var accessibilityReplacer = strings.NewReplacer("<pre>", `<pre tabindex="0">`, "<table>", `<div class="wide" tabindex="0"><table>`,
 	"</table>", "</table></div>", "<th></th>", "<td></td>")
 
 // sitePathOf returns the site path of a file in the docs directory, or "" if it is not on the site.
-func (w *writer) pageOf(file string) string {
+func (w *siteWriter) sitePathOf(file string) string {
 	if file == "guide/README.md" {
 		return "course/index.html"
 	}
@@ -149,22 +149,22 @@ func (w *writer) pageOf(file string) string {
 }
 
 // shellMoment returns the moment that "ksim shell" opens for a scenario and an --at time.
-func opens(scenario, at string) string {
+func shellMoment(scenario, at string) string {
 	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
 }
 
 // commandLink returns the link target for a command with its scenario and time, or "" if there is none. cockpit is set
 // for pages that embed the terminal UI.
-func (w *writer) runs(command, scenario, at string, cockpit bool) string {
+func (w *siteWriter) commandLink(command, scenario, at string, cockpit bool) string {
 	folder := map[string]string{"learn": "course/", "drill": "drills/", "run": "scenarios/", "list": "scenarios/"}[command]
 	to := strings.ReplaceAll(folder+scenario+"/index.html", "//", "/")
 	switch {
 	case w.files[to] != nil:
 		return "../../" + to
-	case w.built == nil || command != "shell" && command != "play":
+	case w.builtEngine == nil || command != "shell" && command != "play":
 		return ""
 	}
-	if to = "#" + opens(scenario, at); !cockpit {
+	if to = "#" + shellMoment(scenario, at); !cockpit {
 		to = "../../lab/index.html" + to
 	}
 	return to

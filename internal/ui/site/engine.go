@@ -24,7 +24,7 @@ type engine struct {
 
 // The engine files that are not embedded in this program. The worker decompresses the first one itself, so web servers
 // need no special configuration.
-const program, glue = "engine.data", "wasm_exec.js"
+const engineDataFile, wasmExecFile = "engine.data", "wasm_exec.js"
 
 // newEngine returns the engine installed next to this executable, as in a release, or builds it from source and
 // compresses it at the given gzip level. The error says why no engine is available.
@@ -33,10 +33,10 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", program))
-	starter, missing := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", glue))
+	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", engineDataFile))
+	starter, missing := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmExecFile))
 	if errors.Join(err, missing) != nil {
-		if packed, starter, err = build(s, level); err != nil {
+		if packed, starter, err = buildEngine(s, level); err != nil {
 			return nil, err
 		}
 	}
@@ -46,14 +46,14 @@ func newEngine(s *cli.Streams, level int) (*engine, error) {
 	}
 	e := &engine{MB: (len(packed) + 500_000) / 1_000_000}
 	e.Path = fmt.Sprintf("engine/%x/", sha256.Sum256(packed))[:len("engine/")+8] + "/"
-	e.files = map[string][]byte{e.Path + program: packed, e.Path + glue: starter,
+	e.files = map[string][]byte{e.Path + engineDataFile: packed, e.Path + wasmExecFile: starter,
 		e.Path + "worker.js": worker}
 	return e, nil
 }
 
 // coldPackages lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
 // smaller.
-const rarelyRun = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
+const coldPackages = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
 github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
 github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
 k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
@@ -62,7 +62,7 @@ ksim/sim/api/discovery ksim/internal/report/pages`
 
 // buildEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
 // the current one.
-func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
+func buildEngine(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	const source = "ksim/cmd/ksim-wasm"
 	_, here, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
 	here = filepath.Dir(here)
@@ -90,7 +90,7 @@ func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	defer os.RemoveAll(folder)
 	file := filepath.Join(folder, "engine.wasm")
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file}
-	for pattern := range strings.FieldsSeq(rarelyRun) {
+	for pattern := range strings.FieldsSeq(coldPackages) {
 		args = append(args, "-gcflags="+pattern+"=-l")
 	}
 	compile := command(append(args, source)...)
@@ -98,7 +98,7 @@ func build(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	if said, err := compile.CombinedOutput(); err != nil {
 		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(said))
 	}
-	if starter, err = os.ReadFile(filepath.Join(root, "lib", "wasm", glue)); err != nil {
+	if starter, err = os.ReadFile(filepath.Join(root, "lib", "wasm", wasmExecFile)); err != nil {
 		return nil, nil, err
 	}
 	wasm, err := os.ReadFile(file)

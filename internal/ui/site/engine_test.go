@@ -31,16 +31,16 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-var every = flag.Bool("every", false, "every scenario is played in the engine, not only five")
+var everyFlag = flag.Bool("every", false, "every scenario is played in the engine, not only five")
 
 // testEngine returns the engine, compiled once for all tests.
-var built = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
+var testEngine = sync.OnceValues(func() (*engine, error) { return newEngine(&cli.Streams{Err: os.Stderr}, gzip.BestSpeed) })
 
 func TestTheEngineHasAtMost21MB(t *testing.T) {
 	thorough.Skip(t)
-	e, err := built()
+	e, err := testEngine()
 	require.NoError(t, err)
-	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+program]))
+	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+engineDataFile]))
 	require.NoError(t, err)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed) // a real site compresses the engine at least as well
@@ -52,7 +52,7 @@ func TestTheEngineHasAtMost21MB(t *testing.T) {
 
 // nodeHarness is a Node.js script that runs the worker as a browser would, and prints the digest of each named
 // scenario.
-const inNode = `
+const nodeHarness = `
 import fs from 'node:fs'
 import vm from 'node:vm'
 const {exit} = process, [,, folder, ...names] = process.argv, read = name => fs.readFileSync(folder + '/' + name)
@@ -73,22 +73,22 @@ vm.runInThisContext(String(read('worker.js')))
 `
 
 // TestBrowserEngineMatchesNativeDigests compares the digests of WebAssembly runs with those of native runs.
-func TestARunInTheTabIsTheSame(t *testing.T) {
+func TestBrowserEngineMatchesNativeDigests(t *testing.T) {
 	thorough.Skip(t)
 	node, err := exec.LookPath("node")
 	if err != nil {
 		t.Skip("Node.js is not installed: the engine is not tried")
 	}
-	e, err := built()
+	e, err := testEngine()
 	require.NoError(t, err)
 	folder := t.TempDir()
 	for name, text := range e.files { // any order: each file is written independently
 		require.NoError(t, os.WriteFile(filepath.Join(folder, filepath.Base(name)), text, 0o644))
 	}
 	script := filepath.Join(folder, "run.mjs")
-	require.NoError(t, os.WriteFile(script, []byte(inNode), 0o644))
+	require.NoError(t, os.WriteFile(script, []byte(nodeHarness), 0o644))
 	names := []string{"node-failure", "quorum-loss", "expired-certificates", "no-space", "node-repair"}
-	if *every {
+	if *everyFlag {
 		names = scenario.Builtins()
 	}
 	said, err := exec.Command(node, append([]string{script, folder}, names...)...).CombinedOutput()
@@ -100,14 +100,14 @@ func TestARunInTheTabIsTheSame(t *testing.T) {
 		require.NoError(t, err)
 		s, err := scenario.Parse(source)
 		require.NoError(t, err)
-		_, result, err := runner.Play(s, runner.Options{})
+		_, result, err := runner.Execute(s, runner.Options{})
 		require.NoError(t, err)
 		assert.Equal(t, names[i]+" "+result.Digest, line)
 	}
 }
 
 // browserHelpers defines JavaScript functions for test scripts that act as a visitor.
-const helpers = `<script>
+const browserHelpers = `<script>
 const see = what => fetch('/seen', {method: 'POST', body: JSON.stringify(what)})
 const trouble = []
 addEventListener('error', event => trouble.push(event.message))
@@ -132,14 +132,14 @@ const start = async () => {
 
 // runInBrowser opens a page of a site in headless Chromium, runs a script in it, and returns the values that the script
 // reports.
-func read(t *testing.T, pages map[string][]byte, path, script string) (seen []string) {
+func runInBrowser(t *testing.T, pages map[string][]byte, path, script string) (seen []string) {
 	t.Helper()
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("Chromium is not installed: the page is not tried")
 	}
 	said := make(chan []byte, 1)
-	served := handler(pages)
+	served := newSiteHandler(pages)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/seen" {
 			text, _ := io.ReadAll(r.Body)
@@ -159,7 +159,7 @@ func read(t *testing.T, pages map[string][]byte, path, script string) (seen []st
 	page, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "#")
 	text := string(pages[page+"index.html"])
 	require.NotEmpty(t, text, page)
-	pages[page+"index.html"] = []byte(strings.Replace(text, "</html>", helpers+"<script>"+script+"</script></html>", 1))
+	pages[page+"index.html"] = []byte(strings.Replace(text, "</html>", browserHelpers+"<script>"+script+"</script></html>", 1))
 	defer func() { pages[page+"index.html"] = []byte(text) }()
 	profile, err := os.MkdirTemp("", "ksim")
 	require.NoError(t, err)
@@ -183,14 +183,14 @@ func read(t *testing.T, pages map[string][]byte, path, script string) (seen []st
 }
 
 // examSite returns a site with an engine and an exam, built once for all tests.
-var whole = sync.OnceValues(func() (map[string][]byte, error) {
-	e, err := built()
+var examSite = sync.OnceValues(func() (map[string][]byte, error) {
+	e, err := testEngine()
 	if err != nil {
 		return nil, err
 	}
-	work := cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard})
-	o := &Site{built: e}
-	names, err := o.scenariosIn([]string{"node-failure", exam}, "")
+	work := cli.NewExecutor(&cli.Streams{Err: io.Discard, Out: io.Discard})
+	o := &Site{builtEngine: e}
+	names, err := o.expandArgs([]string{"node-failure", examFile}, "")
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ var whole = sync.OnceValues(func() (map[string][]byte, error) {
 })
 
 // examFile is an exam with node-repair and one other drill.
-const exam = "testdata/exam.yaml"
+const examFile = "testdata/exam.yaml"
 
 // TestEveryPage opens each page of the library's site and of an exam's. It checks that none has an error or contacts
 // another host, and that all pass axe-core if AXE is the path of axe.min.js.
@@ -207,19 +207,19 @@ func TestEveryPage(t *testing.T) {
 	if os.Getenv("AXE") == "" {
 		t.Log("AXE is not set: the rules for accessible pages are not tried")
 	}
-	e, err := built()
+	e, err := testEngine()
 	require.NoError(t, err)
-	work := cli.NewWork(&cli.Streams{Err: io.Discard, Out: io.Discard})
-	pages, err := (&Site{built: e}).build(work, scenario.Builtins())
+	work := cli.NewExecutor(&cli.Streams{Err: io.Discard, Out: io.Discard})
+	pages, err := (&Site{builtEngine: e}).build(work, scenario.Builtins())
 	require.NoError(t, err)
-	ofExam, err := whole()
+	ofExam, err := examSite()
 	require.NoError(t, err)
 	pages["exam/index.html"] = ofExam["exam/index.html"]
 	var paths []string
 	for _, name := range slices.Sorted(maps.Keys(pages)) {
 		if path, isPage := strings.CutSuffix(name, "index.html"); isPage {
 			paths = append(paths, "/"+path)
-			pages[name] = bytes.Replace(pages[name], []byte("<title>"), []byte(watcher+"<title>"), 1)
+			pages[name] = bytes.Replace(pages[name], []byte("<title>"), []byte(errorRecorderScript+"<title>"), 1)
 		}
 	}
 	require.Greater(t, len(paths), 2*len(scenario.Builtins()))
@@ -227,12 +227,12 @@ func TestEveryPage(t *testing.T) {
 	for some := range slices.Chunk(paths, 50) {
 		list, err := json.Marshal(some)
 		require.NoError(t, err)
-		assert.Empty(t, read(t, pages, "/tour/", fmt.Sprintf(tour, list, os.Getenv("AXE") != "")))
+		assert.Empty(t, runInBrowser(t, pages, "/tour/", fmt.Sprintf(visitPagesScript, list, os.Getenv("AXE") != "")))
 	}
 }
 
 // errorRecorderScript is injected as a page's first script. It records script errors and files that fail to load.
-const watcher = `<script>
+const errorRecorderScript = `<script>
 window.faults = []
 addEventListener('error', event => faults.push(event.message ?? 'not loaded: ' + event.target.outerHTML), true)
 addEventListener('unhandledrejection', event => faults.push(String(event.reason)))
@@ -240,7 +240,7 @@ addEventListener('unhandledrejection', event => faults.push(String(event.reason)
 
 // visitPagesScript opens a list of pages in turn and reports their errors. Its second parameter says whether to run
 // axe-core.
-const tour = `(async () => {
+const visitPagesScript = `(async () => {
   const loaded = (element, parent) => new Promise(done => { element.onload = done; parent.append(element) })
   for (const path of %s) {
     const frame = Object.assign(document.createElement('iframe'), {src: path, width: 1280, height: 800})
@@ -259,15 +259,15 @@ const tour = `(async () => {
 
 // TestUploadedClusterStaysInBrowser gives the home page a real cluster dump. The page must report the effect of losing
 // a zone, and request nothing but the site's files.
-func TestOnesOwnClusterStaysInThePage(t *testing.T) {
+func TestUploadedClusterStaysInBrowser(t *testing.T) {
 	thorough.Skip(t)
-	pages, err := whole()
+	pages, err := examSite()
 	require.NoError(t, err)
-	cluster, err := files.Read("../../../internal/scenario/dump/testdata/cluster.yaml.gz", files.Most)
+	cluster, err := files.Read("../../../internal/scenario/dump/testdata/cluster.yaml.gz", files.MaxFileSize)
 	require.NoError(t, err)
 	pages["cluster.yaml"] = cluster
 	defer delete(pages, "cluster.yaml")
-	seen := read(t, pages, "/", `(async () => {
+	seen := runInBrowser(t, pages, "/", `(async () => {
   const given = new DataTransfer(), yaml = await (await fetch('cluster.yaml')).text()
   given.items.add(new File([yaml], 'cluster.yaml'))
   const file = own.querySelector('input')
@@ -288,11 +288,11 @@ func TestOnesOwnClusterStaysInThePage(t *testing.T) {
 
 // TestExamInBrowser checks that commands typed in a drill reach the exam page, and that ksim grade accepts the
 // resulting file.
-func TestAnExamInATab(t *testing.T) {
+func TestExamInBrowser(t *testing.T) {
 	thorough.Skip(t)
-	pages, err := whole()
+	pages, err := examSite()
 	require.NoError(t, err)
-	seen := read(t, pages, "/exam/", `(async () => {
+	seen := runInBrowser(t, pages, "/exam/", `(async () => {
   if (!location.search) return location.replace('?student=ann')
   if (sheet.hidden) document.getElementById('who').requestSubmit()
   const done = document.getElementById('hand-in')
@@ -320,7 +320,7 @@ func TestAnExamInATab(t *testing.T) {
 	assert.Contains(t, seen[0], "7 points ✓ done")
 	typed, err := drill.Read("ann.yaml", []byte(seen[1]))
 	require.NoError(t, err)
-	loaded, err := cli.ExamOf(exam, false)
+	loaded, err := cli.LoadExam(examFile, false)
 	require.NoError(t, err)
 	result, err := loaded.Grade(typed, drill.Options{})
 	require.NoError(t, err)
@@ -330,11 +330,11 @@ func TestAnExamInATab(t *testing.T) {
 }
 
 // TestTerminalUIInBrowser opens a moment by its link, injects another fault, and then solves a drill for a grade.
-func TestTheCockpitInATab(t *testing.T) {
+func TestTerminalUIInBrowser(t *testing.T) {
 	thorough.Skip(t)
-	pages, err := whole()
+	pages, err := examSite()
 	require.NoError(t, err)
-	seen := read(t, pages, "/lab/#node-failure@2:00", `(async () => {
+	seen := runInBrowser(t, pages, "/lab/#node-failure@2:00", `(async () => {
   await start()
   await until('node-failure  2:00')
   type('fault crash cp-1')
@@ -343,7 +343,7 @@ func TestTheCockpitInATab(t *testing.T) {
 	require.Len(t, seen, 1)
 	assert.Contains(t, seen[0], "etcd 2/3 !")
 
-	seen = read(t, pages, "/drills/node-repair/", `(async () => {
+	seen = runInBrowser(t, pages, "/drills/node-repair/", `(async () => {
   await start()
   await until('worker-1 is NotReady')
   type('ssh worker-1 systemctl enable --now kubelet')

@@ -16,32 +16,32 @@ import (
 )
 
 // scenarioGroup is a theme of the library or a chapter of the course, with its scenarios in reading order.
-type theme struct {
+type scenarioGroup struct {
 	Name      string // "" for the user's own scenarios
-	Scenarios []*entry
-	Drills    []*entry  // the drills of a course chapter, which follow its lessons
-	Chapter   *document // the chapter's text; nil if it has none
-	Next      *theme    // the next chapter of the course; nil for the last one
+	Scenarios []*libraryEntry
+	Drills    []*libraryEntry // the drills of a course chapter, which follow its lessons
+	Chapter   *document       // the chapter's text; nil if it has none
+	Next      *scenarioGroup  // the next chapter of the course; nil for the last one
 }
 
 // libraryEntry is a scenario in the site's library.
-type entry struct {
-	*story.Run
+type libraryEntry struct {
+	*story.RunRecord
 	Level     string
 	Questions []session.Question
 	Params    scenario.Params // the parameters that a visitor may change
 	Task      string          // the drill's task; "" if the scenario is not a drill
 	Sealed    bool            // the scenario is sealed, so only its drill may be shown
-	Next      *entry          // the next lesson; nil for the last one, or if this is not a lesson
-	Chapter   *theme          // the chapter that has this scenario as a lesson; nil if none does
-	Part      *theme          // the chapter that has this scenario as a drill; nil if none does
-	Poster    poster
-	word      string            // the argument that named the scenario
+	Next      *libraryEntry   // the next lesson; nil for the last one, or if this is not a lesson
+	Chapter   *scenarioGroup  // the chapter that has this scenario as a lesson; nil if none does
+	Part      *scenarioGroup  // the chapter that has this scenario as a drill; nil if none does
+	Poster    screenPreview
+	arg       string            // the argument that named the scenario
 	Files     map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
 }
 
-// libraryOf groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
-func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
+// buildLibrary groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
+func buildLibrary(loaded []cli.Input, runs []*story.RunRecord) ([]*scenarioGroup, error) {
 	known := map[string]int{} // position of each built-in scenario, by name
 	all, err := scenario.Summaries()
 	if err != nil {
@@ -50,10 +50,10 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 	for i, s := range all {
 		known[s.Name] = i
 	}
-	place := func(e *entry) int { return known[e.Name] }
-	var entries []*entry
+	place := func(e *libraryEntry) int { return known[e.Name] }
+	var entries []*libraryEntry
 	for i, in := range loaded {
-		if slices.ContainsFunc(entries, func(e *entry) bool { return e.Name == in.Name }) {
+		if slices.ContainsFunc(entries, func(e *libraryEntry) bool { return e.Name == in.Name }) {
 			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
 		}
 		questions, unfit := session.QuestionsOf(in.Scenario, runs[i])
@@ -63,22 +63,22 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 		if file := in.File(); file != "" { // strip the directory, since visitors keep the file elsewhere
 			runs[i].Source = strings.TrimPrefix(in.Source, file[:len(file)-len(filepath.Base(file))])
 		}
-		texts, err := filesOf(&in)
+		texts, err := readSourceFiles(&in)
 		if err != nil {
 			return nil, err
 		}
-		entries = append(entries, &entry{Run: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
-			Sealed: in.Sealed(), Params: in.Params, Files: texts, word: in.Word})
+		entries = append(entries, &libraryEntry{RunRecord: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
+			Sealed: in.Sealed(), Params: in.Params, Files: texts, arg: in.Word})
 	}
-	var themes []*theme
+	var themes []*scenarioGroup
 	if slices.ContainsFunc(loaded, func(in cli.Input) bool { return in.File() != "" }) {
-		return []*theme{{Scenarios: entries}}, nil
+		return []*scenarioGroup{{Scenarios: entries}}, nil
 	}
-	slices.SortStableFunc(entries, func(a, b *entry) int { return place(a) - place(b) })
+	slices.SortStableFunc(entries, func(a, b *libraryEntry) int { return place(a) - place(b) })
 	for _, e := range entries {
 		name := all[place(e)].Theme
 		if n := len(themes); n == 0 || themes[n-1].Name != name {
-			themes = append(themes, &theme{Name: name})
+			themes = append(themes, &scenarioGroup{Name: name})
 		}
 		last := themes[len(themes)-1]
 		last.Scenarios = append(last.Scenarios, e)
@@ -87,14 +87,14 @@ func libraryOf(loaded []cli.Input, runs []*story.Run) ([]*theme, error) {
 }
 
 // readSourceFiles returns the contents of the files that a scenario was read from.
-func filesOf(in *cli.Input) (map[string]string, error) {
+func readSourceFiles(in *cli.Input) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, file := range in.Files {
 		name, err := filepath.Rel(filepath.Dir(in.File()), file)
 		if err != nil {
 			return nil, err
 		}
-		text, err := files.Read(file, files.Most)
+		text, err := files.Read(file, files.MaxFileSize)
 		if err != nil {
 			return nil, err
 		}
@@ -104,27 +104,27 @@ func filesOf(in *cli.Input) (map[string]string, error) {
 }
 
 // defaultScenario is what the terminal UI opens on pages that are not about a particular scenario.
-const sandbox = "playground"
+const defaultScenario = "playground"
 
 // screenPreview is the initial screen of the terminal UI, line by line. It is nil if the site has no engine.
-type poster [][]cockpit.Piece
+type screenPreview [][]cockpit.Span
 
 // renderPreviews renders the initial screen for each scenario or moment in words.
-func postersOf(work *cli.Work, words []string) (map[string]poster, error) {
-	drawn := make([]poster, len(words))
+func renderPreviews(work *cli.Executor, words []string) (map[string]screenPreview, error) {
+	drawn := make([]screenPreview, len(words))
 	err := work.Each(len(words), "pictures of the cockpit", func(i int) error {
-		s, err := (&cli.Driver{}).Play(words[i])
+		s, err := (&cli.SessionOptions{}).OpenMoment(words[i])
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		drawn[i] = cockpit.New(s, cockpit.ReaderOf(s, false)).Pieces(120, 24)
+		drawn[i] = cockpit.New(s, cockpit.OptionsFor(s, false)).RenderSpans(120, 24)
 		return nil
 	})
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
-	posters := map[string]poster{}
+	posters := map[string]screenPreview{}
 	for i, word := range words {
 		posters[word] = drawn[i]
 	}
@@ -132,9 +132,9 @@ func postersOf(work *cli.Work, words []string) (map[string]poster, error) {
 }
 
 // filterLibrary returns the groups reduced to the scenarios for which fits returns true, or nil if there are none.
-func only(library []*theme, fits func(*entry) bool) (fitting []*theme) {
+func filterLibrary(library []*scenarioGroup, fits func(*libraryEntry) bool) (fitting []*scenarioGroup) {
 	for _, t := range library {
-		part := &theme{Name: t.Name}
+		part := &scenarioGroup{Name: t.Name}
 		for _, e := range t.Scenarios {
 			if fits(e) {
 				part.Scenarios = append(part.Scenarios, e)
@@ -149,8 +149,8 @@ func only(library []*theme, fits func(*entry) bool) (fitting []*theme) {
 
 // buildCourse groups the lessons into the chapters of the course, and links each lesson to the next. The user's own
 // scenarios form a single chapter.
-func courseOf(library []*theme) (course []*theme) {
-	lessons, own := map[string]*entry{}, scenario.Chapter{}
+func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
+	lessons, own := map[string]*libraryEntry{}, scenario.Chapter{}
 	for _, t := range library {
 		for _, e := range t.Scenarios {
 			lessons[e.Name], own.Lessons = e, append(own.Lessons, e.Name)
@@ -160,9 +160,9 @@ func courseOf(library []*theme) (course []*theme) {
 	if len(library) > 0 && library[0].Name == "" {
 		chapters = []scenario.Chapter{own}
 	}
-	last := &entry{}
+	last := &libraryEntry{}
 	for _, c := range chapters {
-		chapter := &theme{Name: c.Title}
+		chapter := &scenarioGroup{Name: c.Title}
 		for _, name := range c.Lessons {
 			if e := lessons[name]; e != nil && len(e.Questions) > 0 {
 				chapter.Scenarios = append(chapter.Scenarios, e)
@@ -186,14 +186,14 @@ func courseOf(library []*theme) (course []*theme) {
 
 // homeFailure is a set of machines that a visitor can power off on the home page, and the moment whose run shows the
 // result.
-type failure struct{ machines, word string }
+type homeFailure struct{ machines, moment string }
 
 // homeFailures returns the failure of each playground machine and of each pair of machines.
-func failures() (all []failure) {
+func homeFailures() (all []homeFailure) {
 	machines := []string{"cp-1", "cp-2", "cp-3", "worker-1", "worker-2", "worker-3", "lb-1"}
 	add := func(off ...string) {
 		words := strings.Join(off, " ")
-		all = append(all, failure{words, "playground@8:00?do=0:10 fault crash " + words})
+		all = append(all, homeFailure{words, "playground@8:00?do=0:10 fault crash " + words})
 	}
 	for i, one := range machines {
 		add(one)

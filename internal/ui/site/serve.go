@@ -29,7 +29,7 @@ func serve(s *cli.Streams, pages map[string][]byte) error {
 	if exec.Command(open[0], append(open[1:], address)...).Start() != nil { // probably not a desktop system
 		s.Note("no browser was found here; open the address in yours")
 	}
-	server := &http.Server{Handler: localOnly(handler(pages)), ReadHeaderTimeout: time.Minute}
+	server := &http.Server{Handler: localOnly(newSiteHandler(pages)), ReadHeaderTimeout: time.Minute}
 	return cli.InternalError(server.Serve(listener))
 }
 
@@ -46,7 +46,7 @@ func localOnly(next http.Handler) http.Handler {
 	})
 }
 
-func handler(pages map[string][]byte) http.Handler {
+func newSiteHandler(pages map[string][]byte) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(path.Clean(r.URL.Path), "/")
 		if strings.HasSuffix(r.URL.Path, "/") {

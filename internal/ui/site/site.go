@@ -42,19 +42,19 @@ import (
 )
 
 //go:embed site.html
-var markup string
+var siteTemplates string
 
 //go:embed site.css *.js
 var assets embed.FS // read-only
 
 // Site holds the options of `ksim site`.
 type Site struct {
-	Base   string // the site's public URL
-	Open   bool
-	Engine bool // include the engine, so that pages can run ksim in the browser
-	built  *engine
-	kept   bool      // the site is written to a folder, so it has a stable address
-	exam   *cli.Exam // nil if the site has no exam
+	Base        string // the site's public URL
+	Open        bool
+	Engine      bool // include the engine, so that pages can run ksim in the browser
+	builtEngine *engine
+	persistent  bool      // the site is written to a folder, so it has a stable address
+	exam        *cli.Exam // nil if the site has no exam
 }
 
 // Do runs the scenarios, and writes the pages to a folder or serves them.
@@ -77,7 +77,7 @@ func (o *Site) Do(s *cli.Streams, args []string) error {
 	if err != nil || o.Base != "" && (base.Host == "" || base.Scheme != "https" && base.Scheme != "http") {
 		return fmt.Errorf("--base: %q, want an address as in https://example.org/ksim/", o.Base)
 	}
-	work := cli.NewWork(s)
+	work := cli.NewExecutor(s)
 	library := scenario.Builtins()
 	if len(args) > 1 {
 		sealed, err := os.MkdirTemp("", "ksim")
@@ -85,13 +85,13 @@ func (o *Site) Do(s *cli.Streams, args []string) error {
 			return err
 		}
 		defer os.RemoveAll(sealed)
-		library, err = o.scenariosIn(args[1:], sealed)
+		library, err = o.expandArgs(args[1:], sealed)
 		if err != nil {
 			return err
 		}
 	}
 	// Report mistakes in the scenarios before the engine is built, which can take minutes.
-	if _, err := (&cli.Request{Learner: true}).LoadPart(library...); err != nil {
+	if _, err := (&cli.Request{AllowSealed: true}).LoadPart(library...); err != nil {
 		return err
 	}
 	if o.Engine {
@@ -99,21 +99,21 @@ func (o *Site) Do(s *cli.Streams, args []string) error {
 		if folder == "" { // the site is only served locally, so size does not matter
 			level = gzip.BestSpeed
 		}
-		if o.built, err = newEngine(s, level); err != nil {
+		if o.builtEngine, err = newEngine(s, level); err != nil {
 			s.Note("the site is made without the engine, so readers cannot type commands: %v", err)
 		}
 	}
-	o.kept = folder != ""
+	o.persistent = folder != ""
 	site, err := o.build(work, library)
 	if err != nil {
 		return err
 	}
 	if folder != "" {
-		if err := replace(folder, site); err != nil {
+		if err := writeSite(folder, site); err != nil {
 			return err
 		}
 		fmt.Fprintf(s.Out, "The site has %s. Open %s in a browser, or put the folder on a web server.\n",
-			story.Count(len(library), "scenario"), filepath.Join(folder, "index.html"))
+			story.CountNoun(len(library), "scenario"), filepath.Join(folder, "index.html"))
 	}
 	if o.Open {
 		return serve(s, site)
@@ -123,9 +123,9 @@ func (o *Site) Do(s *cli.Streams, args []string) error {
 
 // writeSite writes a site to a folder. It removes the files of an older site, because they may show what an exam hides,
 // and leaves all other files alone.
-func replace(folder string, site map[string][]byte) error {
+func writeSite(folder string, site map[string][]byte) error {
 	var older []string
-	script, _ := os.ReadFile(filepath.Join(folder, offline)) // the file is missing if there is no older site
+	script, _ := os.ReadFile(filepath.Join(folder, serviceWorkerFile)) // the file is missing if there is no older site
 	if list := regexp.MustCompile(`files = (\[.*\])`).FindSubmatch(script); list != nil {
 		if err := json.Unmarshal(list[1], &older); err != nil {
 			return err
@@ -163,19 +163,19 @@ func checkFolder(folder string) error {
 		return fmt.Errorf("%s: %s", folder, files.Reason(err))
 	}
 	old, _ := os.ReadFile(filepath.Join(folder, "index.html")) // a missing file means that the folder holds no site
-	if !bytes.Contains(old, []byte(generator)) {
+	if !bytes.Contains(old, []byte(generatorTag)) {
 		return fmt.Errorf("%s holds other files; choose an empty folder, or one that does not exist", folder)
 	}
 	return nil
 }
 
-const generator = `<meta name="generator" content="ksim">`
+const generatorTag = `<meta name="generator" content="ksim">`
 
 // expandArgs expands arguments into scenarios. A folder stands for the scenario files in it, and an exam for its
 // drills. The drills of a sealed exam are unpacked into the folder sealed.
-func (o *Site) scenariosIn(words []string, sealed string) (names []string, err error) {
+func (o *Site) expandArgs(words []string, sealed string) (names []string, err error) {
 	for _, word := range words {
-		exam, err := cli.ExamOf(word, true)
+		exam, err := cli.LoadExam(word, true)
 		if err != nil {
 			return nil, err
 		}
@@ -208,17 +208,17 @@ func (o *Site) scenariosIn(words []string, sealed string) (names []string, err e
 }
 
 // pageData is the template data for one page: its content and the site-wide navigation.
-type page struct {
+type pageData struct {
 	Path      string // the page's folder, such as scenarios/node-failure; "" for the home page
 	Title     string
 	About     string // a one-sentence description of the page
 	Data      any
 	Text      template.HTML      // the rendered text of a document
-	Part      *theme             // the course chapter that the document belongs to; nil for none
+	Part      *scenarioGroup     // the course chapter that the document belongs to; nil for none
 	Design    *story.Topology    // the topology that the page is about; nil for none
 	Decisions []studies.Decision // the topology comparisons that the page links to
 	First     string             // the moment that the embedded terminal UI opens, if the page is not about a scenario
-	Poster    poster             // the initial screen for First
+	Poster    screenPreview      // the initial screen for First
 
 	Base    string // the site's public URL; "" if unknown
 	Exam    *cli.Exam
@@ -231,7 +231,7 @@ type page struct {
 }
 
 // Root returns the relative path from the page to the site's root.
-func (p page) Root() string {
+func (p pageData) Root() string {
 	if p.Path == "" {
 		return ""
 	}
@@ -239,7 +239,7 @@ func (p page) Root() string {
 }
 
 // Address returns the page's absolute URL, or "" if the site's URL is unknown.
-func (p page) Address() string {
+func (p pageData) Address() string {
 	if p.Base == "" {
 		return ""
 	}
@@ -247,73 +247,73 @@ func (p page) Address() string {
 }
 
 // build returns all files of the site, keyed by path.
-func (o *Site) build(work *cli.Work, names []string) (map[string][]byte, error) {
-	broken := failures()
+func (o *Site) build(work *cli.Executor, names []string) (map[string][]byte, error) {
+	broken := homeFailures()
 	words := slices.Clone(names)
 	for _, f := range broken {
-		words = append(words, f.word)
+		words = append(words, f.moment)
 	}
-	loaded, err := (&cli.Request{Learner: true}).LoadPart(words...)
+	loaded, err := (&cli.Request{AllowSealed: true}).LoadPart(words...)
 	if err != nil {
 		return nil, err
 	}
-	runs, err := work.Play(loaded, runner.Options{Quiet: true})
+	runs, err := work.RunAll(loaded, runner.Options{OmitEvents: true})
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
 	films := map[string]*pages.Film{}
 	for i, f := range broken {
 		run := runs[len(names)+i]
-		films[f.machines] = pages.FilmOf(run).Tell(run)
+		films[f.machines] = pages.NewFilm(run).AddStory(run)
 	}
-	site, err := shared()
+	site, err := sharedAssets()
 	if err != nil {
 		return nil, err
 	}
-	site["data/home.js"], err = script("films", films)
+	site["data/home.js"], err = dataScript("films", films)
 	if err != nil {
 		return nil, err
 	}
 	builtin := !slices.ContainsFunc(loaded, func(in cli.Input) bool { return in.File() != "" })
 	var documents []*document
 	if builtin && len(names) == len(scenario.Builtins()) {
-		documents, err = documentsOf()
+		documents, err = loadDocuments()
 		if err != nil {
 			return nil, err
 		}
 	}
-	posters := map[string]poster{}
-	if o.built != nil {
-		maps.Copy(site, o.built.files)
-		posters, err = postersOf(work, slices.Concat(names, firsts(builtin, documents)))
+	posters := map[string]screenPreview{}
+	if o.builtEngine != nil {
+		maps.Copy(site, o.builtEngine.files)
+		posters, err = renderPreviews(work, slices.Concat(names, initialMoments(builtin, documents)))
 		if err != nil {
 			return nil, err
 		}
 	}
-	all, err := libraryOf(loaded[:len(names)], runs[:len(names)])
+	all, err := buildLibrary(loaded[:len(names)], runs[:len(names)])
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{Site: o, files: site, posters: posters, builtin: builtin, documents: documents,
-		library: only(all, func(e *entry) bool { return !e.Sealed }),
-		drills:  only(all, func(e *entry) bool { return e.Task != "" })}
-	w.course = courseOf(w.library)
+	w := &siteWriter{Site: o, files: site, previews: posters, builtin: builtin, documents: documents,
+		library: filterLibrary(all, func(e *libraryEntry) bool { return !e.Sealed }),
+		drills:  filterLibrary(all, func(e *libraryEntry) bool { return e.Task != "" })}
+	w.course = buildCourse(w.library)
 	if builtin {
-		w.decisions, _, err = studies.Decisions(work.Streams, studies.Recorded)
+		w.decisions, _, err = studies.Decisions(work.Streams, studies.RecordedRuns)
 		if err != nil {
 			return nil, err
 		}
 	}
 	for i, d := range documents {
 		if strings.HasPrefix(d.file, "guide/") { // the course has the same chapters as the guide, in the same order
-			d.theme, w.course[i].Chapter = w.course[i], d
+			d.scenarioGroup, w.course[i].Chapter = w.course[i], d
 		}
 	}
 	if err := w.writeAll(); err != nil {
 		return nil, err
 	}
-	if o.kept {
-		site[offline], err = keeping(site)
+	if o.persistent {
+		site[serviceWorkerFile], err = buildServiceWorker(site)
 		if err != nil {
 			return nil, err
 		}
@@ -322,40 +322,40 @@ func (o *Site) build(work *cli.Work, names []string) (map[string][]byte, error) 
 }
 
 // initialMoments returns the moments that the terminal UI opens on pages that are not about a scenario.
-func firsts(builtin bool, documents []*document) []string {
-	all := []string{sandbox}
+func initialMoments(builtin bool, documents []*document) []string {
+	all := []string{defaultScenario}
 	if builtin {
 		for _, name := range scenario.TopologyNames() {
-			all = append(all, sandbox+"?topology="+name)
+			all = append(all, defaultScenario+"?topology="+name)
 		}
 	}
 	for _, d := range documents {
-		if d.first != "" {
-			all = append(all, d.first)
+		if d.initialMoment != "" {
+			all = append(all, d.initialMoment)
 		}
 	}
 	return all
 }
 
 // siteWriter renders the pages of a site.
-type writer struct {
+type siteWriter struct {
 	*Site
-	files                   map[string][]byte // the generated files, by path
-	posters                 map[string]poster // initial screens, by the moment that they show
-	builtin                 bool              // all scenarios are built in
-	library, drills, course []*theme
+	files                   map[string][]byte        // the generated files, by path
+	previews                map[string]screenPreview // initial screens, by the moment that they show
+	builtin                 bool                     // all scenarios are built in
+	library, drills, course []*scenarioGroup
 	documents               []*document
 	decisions               []studies.Decision
 }
 
 // writeAll writes every page. The lists come before the documents, which link only to pages that exist.
-func (w *writer) writeAll() error {
-	home := page{Title: "Break a Kubernetes cluster",
+func (w *siteWriter) writeAll() error {
+	home := pageData{Title: "Break a Kubernetes cluster",
 		About: "A flight simulator for the people who run Kubernetes clusters."}
 	if err := w.write("home", home); err != nil {
 		return err
 	}
-	if err := w.writeShelves(); err != nil {
+	if err := w.writeCollections(); err != nil {
 		return err
 	}
 	for _, d := range w.documents {
@@ -363,13 +363,13 @@ func (w *writer) writeAll() error {
 		if err != nil {
 			return err
 		}
-		p := page{Path: d.Path, Title: d.Title, About: d.Title, Text: text, Part: d.theme, First: d.first}
+		p := pageData{Path: d.Path, Title: d.Title, About: d.Title, Text: text, Part: d.scenarioGroup, First: d.initialMoment}
 		if err := w.write("document", p); err != nil {
 			return err
 		}
 	}
 	if w.exam != nil {
-		p := page{Path: "exam", Title: "Exam: " + w.exam.Name,
+		p := pageData{Path: "exam", Title: "Exam: " + w.exam.Name,
 			About: "Repair each of these clusters. What you type is kept in this browser until you hand it in."}
 		if err := w.write("exam", p); err != nil {
 			return err
@@ -380,34 +380,34 @@ func (w *writer) writeAll() error {
 			return err
 		}
 	}
-	if w.built == nil {
+	if w.builtEngine == nil {
 		return nil
 	}
-	return w.write("lab", page{Path: "lab", Title: "The cockpit", First: sandbox,
+	return w.write("lab", pageData{Path: "lab", Title: "The cockpit", First: defaultScenario,
 		About: "Run a cluster in this page: break it, stop the time, go back."})
 }
 
 // writeCollections writes the lists of scenarios, drills and lessons, and a page for each of their entries.
-func (w *writer) writeShelves() error {
+func (w *siteWriter) writeCollections() error {
 	if w.library == nil {
-		w.library = []*theme{} // The list of scenarios is written even if it is empty.
+		w.library = []*scenarioGroup{} // The list of scenarios is written even if it is empty.
 	}
 	return errors.Join(
-		w.shelf("scenarios", "Scenarios", "scenario",
+		w.writeCollection("scenarios", "Scenarios", "scenario",
 			"Each page shows a run: its timeline, what happened in words, and the cluster at any moment.", w.library),
-		w.shelf("drills", "Drills", "drill", "Repair a cluster that others have broken, and get a grade.", w.drills),
-		w.shelf("course", "Course", "lesson",
+		w.writeCollection("drills", "Drills", "drill", "Repair a cluster that others have broken, and get a grade.", w.drills),
+		w.writeCollection("course", "Course", "lesson",
 			"Say what a cluster will do, and then watch it. Each lesson takes a few minutes.", w.course),
 	)
 }
 
 // writeTopologies writes the list of topologies, and a page for each topology and each comparison.
-func (w *writer) writeTopologies() error {
-	designs, err := cli.Examined(scenario.TopologyNames())
+func (w *siteWriter) writeTopologies() error {
+	designs, err := cli.AnalyzeTopologies(scenario.TopologyNames())
 	if err != nil {
 		return err
 	}
-	list := page{Path: "topologies", Title: "Topologies", Data: designs, Decisions: w.decisions,
+	list := pageData{Path: "topologies", Title: "Topologies", Data: designs, Decisions: w.decisions,
 		About: "Where the machines of a control plane stand decides which failures a cluster survives."}
 	if err := w.write("topologies", list); err != nil {
 		return err
@@ -417,15 +417,15 @@ func (w *writer) writeTopologies() error {
 		if err != nil {
 			return err
 		}
-		p := page{Path: "topologies/" + d.Name, Title: d.Question, About: d.Answer.Verdict, Text: text}
+		p := pageData{Path: "topologies/" + d.Name, Title: d.Question, About: d.Answer.Verdict, Text: text}
 		if err := w.write("decision", p); err != nil {
 			return err
 		}
 	}
 	w.files["review.css"] = []byte(review.Style)
 	for _, t := range designs {
-		p := page{Path: "topologies/" + t.Name, Title: t.Title, About: t.Title, Design: t,
-			First: sandbox + "?topology=" + t.Name}
+		p := pageData{Path: "topologies/" + t.Name, Title: t.Title, About: t.Title, Design: t,
+			First: defaultScenario + "?topology=" + t.Name}
 		if err := w.write("topology", p); err != nil {
 			return err
 		}
@@ -434,16 +434,16 @@ func (w *writer) writeTopologies() error {
 }
 
 // writeCollection writes a list of scenarios, and a page for each from the given template.
-func (w *writer) shelf(path, title, template, about string, themes []*theme) error {
+func (w *siteWriter) writeCollection(path, title, template, about string, themes []*scenarioGroup) error {
 	if themes != nil {
-		if err := w.write("list", page{Path: path, Title: title, About: about, Data: themes}); err != nil {
+		if err := w.write("list", pageData{Path: path, Title: title, About: about, Data: themes}); err != nil {
 			return err
 		}
 	}
 	for _, t := range themes {
 		for _, e := range t.Scenarios {
-			e.Poster = w.posters[e.word]
-			p := page{Path: path + "/" + e.Name, Title: e.Title, About: e.Title, Data: e}
+			e.Poster = w.previews[e.arg]
+			p := pageData{Path: path + "/" + e.Name, Title: e.Title, About: e.Title, Data: e}
 			if err := w.write(template, p); err != nil {
 				return err
 			}
@@ -453,12 +453,12 @@ func (w *writer) shelf(path, title, template, about string, themes []*theme) err
 }
 
 // write renders a page from the named template in site.html.
-func (w *writer) write(name string, p page) error {
+func (w *siteWriter) write(name string, p pageData) error {
 	var out bytes.Buffer
 	p.Base, p.Course, p.Drills, p.Designs = w.Base, w.course != nil, w.drills != nil, w.builtin
-	p.Manual, p.Poster = w.documents != nil, w.posters[p.First]
-	p.Engine, p.Offline, p.Exam = w.built, w.kept, w.exam
-	if err := pages.Fill(&out, markup+`{{template "`+name+`" .}}`, functions, p); err != nil {
+	p.Manual, p.Poster = w.documents != nil, w.previews[p.First]
+	p.Engine, p.Offline, p.Exam = w.builtEngine, w.persistent, w.exam
+	if err := pages.Render(&out, siteTemplates+`{{template "`+name+`" .}}`, templateFuncs, p); err != nil {
 		return err
 	}
 	w.files[strings.TrimPrefix(p.Path+"/index.html", "/")] = out.Bytes()
@@ -466,14 +466,14 @@ func (w *writer) write(name string, p page) error {
 }
 
 // sharedAssets returns the style sheets and scripts that all pages load.
-func shared() (map[string][]byte, error) {
+func sharedAssets() (map[string][]byte, error) {
 	files := map[string][]byte{"page.css": []byte(pages.Style), "page.js": []byte(pages.Script)}
 	entries, err := assets.ReadDir(".")
 	if err != nil {
 		return nil, err
 	}
 	for _, file := range entries {
-		if file.Name() != "worker.js" && file.Name() != offline {
+		if file.Name() != "worker.js" && file.Name() != serviceWorkerFile {
 			files[file.Name()], err = assets.ReadFile(file.Name())
 			if err != nil {
 				return nil, err
@@ -485,10 +485,10 @@ func shared() (map[string][]byte, error) {
 
 // serviceWorkerFile is the service worker that caches pages in the browser. It contains a list of all files of the
 // site.
-const offline = "offline.js"
+const serviceWorkerFile = "offline.js"
 
 // buildServiceWorker returns the service worker that caches all files of the site for offline use.
-func keeping(site map[string][]byte) ([]byte, error) {
+func buildServiceWorker(site map[string][]byte) ([]byte, error) {
 	names := slices.Sorted(maps.Keys(site))
 	sum := sha256.New()
 	for _, name := range names {
@@ -498,24 +498,24 @@ func keeping(site map[string][]byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	worker, err := assets.ReadFile(offline)
+	worker, err := assets.ReadFile(serviceWorkerFile)
 	if err != nil {
 		return nil, err
 	}
 	return fmt.Appendf(nil, "'use strict'\nconst version = '%x', files = %s\n%s", sum.Sum(nil)[:8], list, worker), nil
 }
 
-var functions = template.FuncMap{
-	"root":    page.Root,
+var templateFuncs = template.FuncMap{
+	"root":    pageData.Root,
 	"json":    toJSON,
-	"address": page.Address,
-	"reel":    pages.NewReel,
-	"film":    func(run *story.Run) *pages.Film { return pages.FilmOf(run).Tell(run) },
-	"count":   story.Count,
-	"spoken":  outage.Spoken,
+	"address": pageData.Address,
+	"reel":    pages.NewRunView,
+	"film":    func(run *story.RunRecord) *pages.Film { return pages.NewFilm(run).AddStory(run) },
+	"count":   story.CountNoun,
+	"spoken":  outage.DescribeUnit,
 	"drawn": func(t *story.Topology) string {
 		var text strings.Builder
-		story.TopologyText(&text, t, story.Style{Width: 100})
+		story.WriteTopology(&text, t, story.Style{Width: 100})
 		_, drawing, _ := strings.Cut(text.String(), "\n\n")
 		return drawing
 	},
@@ -528,12 +528,12 @@ var functions = template.FuncMap{
 		return q.Correct.Choice
 	},
 	"says": func(q session.Question) string {
-		return learn.Judge(q.Question, learn.Reply{}, q.Correct).Answer
+		return learn.Check(q.Question, learn.Reply{}, q.Correct).Answer
 	},
 }
 
 // dataScript returns JavaScript that declares a constant with the data.
-func script(name string, data any) ([]byte, error) {
+func dataScript(name string, data any) ([]byte, error) {
 	text, err := json.Marshal(data) // json.Marshal escapes < as \u003c
 	if err != nil {
 		return nil, err

@@ -13,9 +13,9 @@ import (
 )
 
 // capacityReport holds the data for the capacity section of whatif.txt.
-type capacityText struct {
+type capacityReport struct {
 	Rows      []capacityRow
-	Obstacles []*reason
+	Obstacles []*problemGroup
 }
 
 // capacityRow is a row of the capacity table, with the notes shown below the table.
@@ -26,24 +26,24 @@ type capacityRow struct {
 }
 
 // addCapacities fills in the capacity section for the cases that have a capacity analysis, sorted by name.
-func (t *outlookText) capacities() {
+func (t *whatifReport) addCapacities() {
 	cases := slices.DeleteFunc(slices.Clone(t.Cases), func(c *whatif.Case) bool { return c.Capacity == nil })
 	slices.SortFunc(cases, func(a, b *whatif.Case) int { return strings.Compare(a.Lost, b.Lost) })
-	var each []*reason // one entry per workload or PDB
+	var each []*problemGroup // one entry per workload or PDB
 	for _, c := range cases {
 		k := c.Capacity
-		row := capacityRow{Lost: c.Name(), CPU: ratio(k.CPU), Memory: ratio(k.Memory) + "Gi", Pods: ratio(k.Pods),
-			NoRoom: "-", More: moreNodes(k), InTheWay: inTheWay(k), Notes: t.notes(k)}
+		row := capacityRow{Lost: c.Name(), CPU: formatDemand(k.CPU), Memory: formatDemand(k.Memory) + "Gi", Pods: formatDemand(k.Pods),
+			NoRoom: "-", More: formatNodesNeeded(k), InTheWay: formatObstacles(k), Notes: t.capacityNotes(k)}
 		if k.NoRoom > 0 {
-			row.NoRoom, row.Run = layout.Whole(story.Count(k.NoRoom, "pod")), k.Run
+			row.NoRoom, row.Run = layout.NoBreak(story.CountNoun(k.NoRoom, "pod")), k.Run
 		}
 		t.Capacity.Rows = append(t.Capacity.Rows, row)
 		for _, o := range k.Obstacles {
-			name := short(o.Workload)
+			name := workloadLabel(o.Workload)
 			if o.Claim != "" {
 				name += " with the claim " + o.Claim
 			}
-			note(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
+			addToGroup(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
 		}
 	}
 	for _, c := range cases {
@@ -52,10 +52,10 @@ func (t *outlookText) capacities() {
 			if b.Before {
 				why = "budget: this PodDisruptionBudget allows no drain, with or without the loss"
 			}
-			note(&each, why+b.Name, why, b.Name, c.Name())
+			addToGroup(&each, why+b.Name, why, b.Name, c.Name())
 		}
 	}
-	slices.SortStableFunc(each, func(a, b *reason) int {
+	slices.SortStableFunc(each, func(a, b *problemGroup) int {
 		return strings.Compare(strings.ToLower(a.Why), strings.ToLower(b.Why))
 	})
 	for _, r := range each {
@@ -63,12 +63,12 @@ func (t *outlookText) capacities() {
 		if len(r.Cases) == len(cases) && len(cases) > 2 {
 			where = "every row"
 		}
-		note(&t.Capacity.Obstacles, r.Why+where, r.Why, r.Names[0], where)
+		addToGroup(&t.Capacity.Obstacles, r.Why+where, r.Why, r.Names[0], where)
 	}
 }
 
 // formatDemand formats requested and remaining resources, as in 91/84. Small amounts keep one decimal.
-func ratio(a whatif.Amount) string {
+func formatDemand(a whatif.ResourceUsage) string {
 	scale := 1.0
 	if max(a.Requested, a.Left) < 100 {
 		scale = 10
@@ -77,16 +77,16 @@ func ratio(a whatif.Amount) string {
 }
 
 // formatNodesNeeded says how many more nodes are needed, and in which zones.
-func moreNodes(k *whatif.Capacity) string {
+func formatNodesNeeded(k *whatif.Capacity) string {
 	var zones []string
 	for _, a := range k.Add {
-		zones = including(zones, a.Zone)
+		zones = appendUnique(zones, a.Zone)
 	}
 	text := fmt.Sprint(k.MoreNodes)
 	switch {
 	case slices.ContainsFunc(k.Obstacles, func(o whatif.Obstacle) bool { return o.Rule == "control plane" }):
 		return "unknown"
-	case !k.Least:
+	case !k.IsMinimal:
 		text = "about " + text
 	}
 	if slices.Sort(zones); zones != nil {
@@ -96,20 +96,20 @@ func moreNodes(k *whatif.Capacity) string {
 }
 
 // formatObstacles lists the scheduling rules and PDBs that more nodes would not overcome.
-func inTheWay(k *whatif.Capacity) string {
+func formatObstacles(k *whatif.Capacity) string {
 	var rules []string
 	for _, o := range k.Obstacles {
-		rules = including(rules, layout.Whole(o.Rule))
+		rules = appendUnique(rules, layout.NoBreak(o.Rule))
 	}
 	if slices.Sort(rules); len(k.Budgets) > 0 {
-		rules = append(rules, layout.Whole(story.Count(len(k.Budgets), "budget")))
+		rules = append(rules, layout.NoBreak(story.CountNoun(len(k.Budgets), "budget")))
 	}
 	return cmp.Or(strings.Join(rules, ", "), "-")
 }
 
 // formatAddition describes new nodes, as in "2 like worker-1 (large) in b".
-func addition(a whatif.Addition) string {
-	text := fmt.Sprintf("%d like %s", a.Nodes, node(a.CopyOf))
+func formatAddition(a whatif.NodeAddition) string {
+	text := fmt.Sprintf("%d like %s", a.Nodes, shortenNodeName(a.CopyOf))
 	if a.Pool != "" {
 		text += " (" + a.Pool + ")"
 	}
@@ -120,47 +120,47 @@ func addition(a whatif.Addition) string {
 }
 
 // capacityNotes explains a row of the capacity table: which pods are waiting for what, and which nodes would help.
-func (t *outlookText) notes(k *whatif.Capacity) (all []string) {
+func (t *whatifReport) capacityNotes(k *whatif.Capacity) (all []string) {
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
 	for _, w := range k.Waiting {
-		names, lacks = including(names, short(w.Workload)), including(lacks, w.Rule)
+		names, lacks = appendUnique(names, workloadLabel(w.Workload)), appendUnique(lacks, w.Rule)
 	}
 	enough := true
-	for _, a := range slices.Concat([]whatif.Amount{k.CPU, k.Memory, k.Pods}, k.Extended) {
+	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.Extended) {
 		enough = enough && a.Requested <= a.Left
 		if a.Name != "" && (a.Requested > a.Left || slices.Contains(lacks, a.Name)) {
 			say("Pods request %.15g %s, and the nodes that are left have %.15g.", a.Requested, a.Name, a.Left)
 		}
 	}
 	if k.Preempted > 0 {
-		say("The scheduler preempts %s of lower priority.", story.Count(k.Preempted, "pod"))
+		say("The scheduler preempts %s of lower priority.", story.CountNoun(k.Preempted, "pod"))
 	}
 	if k.NoRoom > 0 {
-		say("No room for %s (%s).", layout.Some(names, 3), strings.Join(lacks, ", "))
+		say("No room for %s (%s).", layout.JoinLimited(names, 3), strings.Join(lacks, ", "))
 	}
 	if k.NoRoom > 0 && enough {
 		say("The totals are enough, but the free room is in small pieces or on nodes that these pods cannot use.")
 	}
 	if !enough && k.CPU.Stuck+k.Memory.Stuck > 0 {
 		say("Other obstacles hold back %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
-			story.Count(k.Stuck, "pod"), k.CPU.Stuck, k.Memory.Stuck)
+			story.CountNoun(k.Stuck, "pod"), k.CPU.Stuck, k.Memory.Stuck)
 	}
 	if k.Settled > t.For.Seconds() && !k.Fits {
-		say("Counted after %s, when the cluster has replaced what it can.", span(k.Settled))
+		say("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.Settled))
 	}
 	if k.Pending > 0 {
 		say("The table leaves out %s that had no node before the loss, although such pods take room on new nodes.",
-			story.Count(k.Pending, "pod"))
+			story.CountNoun(k.Pending, "pod"))
 	}
 	for _, a := range k.Add {
-		nodes = append(nodes, addition(a))
+		nodes = append(nodes, formatAddition(a))
 	}
 	switch {
-	case nodes != nil && k.Least:
-		say("Add %s; one fewer is not enough:", layout.Some(nodes, len(nodes)))
+	case nodes != nil && k.IsMinimal:
+		say("Add %s; one fewer is not enough:", layout.JoinLimited(nodes, len(nodes)))
 	case nodes != nil:
-		say("The search stopped after %d runs, at %s:", k.Runs, layout.Some(nodes, len(nodes)))
+		say("The search stopped after %d runs, at %s:", k.Runs, layout.JoinLimited(nodes, len(nodes)))
 	}
 	return all
 }

@@ -26,23 +26,23 @@ type Check struct {
 }
 
 // checkResult is the output of `ksim check -o json` for one scenario.
-type checked struct {
-	Scenario     string        `json:"scenario"`
-	File         string        `json:"file,omitempty"` // empty for a built-in scenario
-	Seeds        int           `json:"seeds"`
-	Verdict      string        `json:"verdict"`
-	Expectations int           `json:"expectations"`
-	Questions    int           `json:"questions"`
-	Solutions    int           `json:"solutions"`
-	Wrong        int           `json:"wrong"`
-	Faults       []proof.Fault `json:"faults"`
+type checkResult struct {
+	Scenario     string          `json:"scenario"`
+	File         string          `json:"file,omitempty"` // empty for a built-in scenario
+	Seeds        int             `json:"seeds"`
+	Verdict      string          `json:"verdict"`
+	Expectations int             `json:"expectations"`
+	Questions    int             `json:"questions"`
+	Solutions    int             `json:"solutions"`
+	Wrong        int             `json:"wrong"`
+	Faults       []proof.Finding `json:"faults"`
 	// Warnings do not fail the check.
 	Warnings []source.Problem `json:"warnings"`
 }
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
 func (o *Check) Do(s *cli.Streams, words []string) error {
-	words, err := cli.Unfold(words)
+	words, err := cli.ExpandExams(words)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (o *Check) Do(s *cli.Streams, words []string) error {
 				word)
 		}
 	}
-	work := cli.NewWork(s)
+	work := cli.NewExecutor(s)
 	o.AsWritten = true
 	loaded, err := o.LoadWhole(s, words...)
 	if err != nil {
@@ -61,16 +61,16 @@ func (o *Check) Do(s *cli.Streams, words []string) error {
 	cases := make([]proof.Case, len(loaded))
 	for i := range loaded {
 		in := &loaded[i]
-		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.Believed())
+		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
-		cases[i] = proof.Case{Scenario: in.Scenario, Whole: make([]*proof.Played, o.Seeds)}
+		cases[i] = proof.Case{Scenario: in.Scenario, Runs: make([]*proof.SeedRun, o.Seeds)}
 	}
-	if err := examine(work, cases); err != nil {
+	if err := runCases(work, cases); err != nil {
 		return cli.InternalError(err)
 	}
-	var all []*checked
+	var all []*checkResult
 	for i := range cases {
-		all = append(all, report(&cases[i], &loaded[i]))
+		all = append(all, newCheckResult(&cases[i], &loaded[i]))
 	}
 	if o.Output == "json" {
 		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
@@ -81,23 +81,23 @@ func (o *Check) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(all, func(c *checked) bool { return c.Verdict != runner.Pass }) {
+	if slices.ContainsFunc(all, func(c *checkResult) bool { return c.Verdict != runner.Pass }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
 }
 
 // runCases runs all scenarios with all their seeds in parallel.
-func examine(work *cli.Work, cases []proof.Case) error {
-	seeds := len(cases[0].Whole)
+func runCases(work *cli.Executor, cases []proof.Case) error {
+	seeds := len(cases[0].Runs)
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
 	return work.Each(seeds*len(cases), "runs", func(i int) (err error) {
 		c, n := &cases[i/seeds], i%seeds
-		seed := c.Scenario.OwnSeed() + uint64(n)
-		c.Whole[n], err = proof.Play(c.Scenario, seed, work.Look)
-		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Whole, nil) { // the last run of a scenario starts its control runs and tricks
-			if err = c.PlayIdle(work.Look); err == nil {
-				err = c.PlayTricks(work.Look)
+		seed := c.Scenario.DefaultSeed() + uint64(n)
+		c.Runs[n], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
+		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Runs, nil) { // the last run of a scenario starts its control runs and tricks
+			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
+				err = c.RunTricks(work.OnProgress)
 			}
 		}
 		if err != nil {
@@ -107,13 +107,13 @@ func examine(work *cli.Work, cases []proof.Case) error {
 	})
 }
 
-func report(c *proof.Case, in *cli.Input) *checked {
-	r := &checked{Scenario: in.Name, File: in.File(), Seeds: len(c.Whole), Verdict: runner.Pass,
+func newCheckResult(c *proof.Case, in *cli.Input) *checkResult {
+	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: len(c.Runs), Verdict: runner.Pass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), Solutions: len(in.Solutions),
-		Wrong: len(in.Scenario.Wrong), Faults: []proof.Fault{}, Warnings: in.Warnings}
+		Wrong: len(in.Scenario.Wrong), Faults: []proof.Finding{}, Warnings: in.Warnings}
 	for _, f := range c.Faults() {
 		if f.Seed != 0 {
-			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Play, printable.Quoted(in.Word), f.Seed)
+			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)
 		}
 		r.Verdict, r.Faults = runner.Fail, append(r.Faults, f)
 	}
@@ -123,12 +123,12 @@ func report(c *proof.Case, in *cli.Input) *checked {
 // Shrink holds the options of `ksim shrink`.
 type Shrink struct {
 	cli.Request
-	Output cli.File // where to write the result; standard output by default
+	Output cli.OutputFile // where to write the result; standard output by default
 }
 
 // Do looks for the smallest scenario that still fails in the same way, and writes it.
 func (o *Shrink) Do(s *cli.Streams, words []string) error {
-	work := cli.NewWork(s)
+	work := cli.NewExecutor(s)
 	o.AsWritten = true
 	loaded, err := o.LoadWhole(s, words...)
 	if err != nil {
@@ -140,30 +140,30 @@ func (o *Shrink) Do(s *cli.Streams, words []string) error {
 	}
 	var tried atomic.Int64
 	stop := s.Progress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
-	var small *shrink.Smaller
+	var small *shrink.Result
 	seed := in.Moment.Seed
 	err = cli.Safely(func() (err error) {
-		small, err = shrink.File(in.Scenario, seed, func(n int) {
+		small, err = shrink.Minimize(in.Scenario, seed, func(n int) {
 			tried.Store(int64(n))
-			work.Look(0)
+			work.OnProgress(0)
 		})
 		return err
 	})
 	stop()
 	if errors.Is(err, shrink.ErrPasses) {
 		return fmt.Errorf("%s passes with seed %d; shrink wants a scenario that fails (ksim run "+
-			"%s --runs 50 looks for a seed)", in.Word, seed, printable.Quoted(in.Word))
+			"%s --runs 50 looks for a seed)", in.Word, seed, printable.ShellQuote(in.Word))
 	}
 	if err != nil {
 		return cli.InternalError(err)
 	}
 	before, after := small.Before, small.After
 	s.Note("%q still fails: %s", small.Fails, small.Detail)
-	s.Note("left: %d of %s, %d of %s, %s of %s", after.Steps, story.Count(before.Steps, "step"), after.Machines,
-		story.Count(before.Machines, "machine"), scenario.Clock(after.Length), scenario.Clock(before.Length))
+	s.Note("left: %d of %s, %d of %s, %s of %s", after.Steps, story.CountNoun(before.Steps, "step"), after.Machines,
+		story.CountNoun(before.Machines, "machine"), scenario.FormatClock(after.Length), scenario.FormatClock(before.Length))
 	if o.Output.Path != "" {
 		return o.Output.Write(small.Text)
 	}
-	_, err = cli.Exact(s.Out, s.OutTerm).Write(small.Text)
+	_, err = cli.RawWriter(s.Out, s.OutTerm).Write(small.Text)
 	return err
 }

@@ -24,7 +24,7 @@ import (
 // Without -update, that command verifies them.
 //
 //go:embed recorded.jsonl.gz
-var Recorded []byte // read-only
+var RecordedRuns []byte // read-only
 
 // Decision is a frequently requested topology comparison. The site has a page for it, and docs/decisions.md quotes it.
 type Decision struct {
@@ -33,24 +33,24 @@ type Decision struct {
 }
 
 // baselineTopology appears in most decisions, so that they can share its runs.
-const usual = "stacked-3-two-balancers"
+const baselineTopology = "stacked-3-two-balancers"
 
 // decisionSpecs lists the decisions. Simulating two simultaneous failures triples the runs and adds less than a minute
 // a year, so it is done only where the design depends on them.
-var asked = []struct {
+var decisionSpecs = []struct {
 	name, question, topologies, set string
 	failures                        int
 }{
-	{"one-or-three", "One control plane node with backups, or three?", "single " + usual, "", 1},
-	{"one-balancer-or-two", "One load balancer or two?", "stacked-3 " + usual, "", 1},
-	{"stacked-or-external", "Stacked or external etcd?", usual + " external-3+3-two-balancers", "", 2},
-	{"distant-zones", "How far apart may the zones be?", usual, "network.betweenZones=1ms,5ms,25ms", 1},
-	{"slow-disks", "How slow may the disks of etcd be?", usual, "disk.fsync=1ms,10ms,100ms", 1},
-	{"fast-failover", "Should dead nodes be noticed after 16 seconds instead of 50?", usual,
+	{"one-or-three", "One control plane node with backups, or three?", "single " + baselineTopology, "", 1},
+	{"one-balancer-or-two", "One load balancer or two?", "stacked-3 " + baselineTopology, "", 1},
+	{"stacked-or-external", "Stacked or external etcd?", baselineTopology + " external-3+3-two-balancers", "", 2},
+	{"distant-zones", "How far apart may the zones be?", baselineTopology, "network.betweenZones=1ms,5ms,25ms", 1},
+	{"slow-disks", "How slow may the disks of etcd be?", baselineTopology, "disk.fsync=1ms,10ms,100ms", 1},
+	{"fast-failover", "Should dead nodes be noticed after 16 seconds instead of 50?", baselineTopology,
 		"flags.kube-controller-manager.node-monitor-grace-period=50s,16s", 1},
 	{"own-balancers", "Which load balancer, on machines of our own?",
-		usual + " stacked-3-keepalived stacked-3-kube-vip stacked-3-per-node", "", 1},
-	{"dns-or-cloud", "Is DNS round robin or a cloud's load balancer as good?", usual + " stacked-3-dns stacked-3-aws", "",
+		baselineTopology + " stacked-3-keepalived stacked-3-kube-vip stacked-3-per-node", "", 1},
+	{"dns-or-cloud", "Is DNS round robin or a cloud's load balancer as good?", baselineTopology + " stacked-3-dns stacked-3-aws", "",
 		1},
 }
 
@@ -60,7 +60,7 @@ const decisionBudget = 10 * time.Second
 // Decisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
 // recording with exactly the runs that were needed.
 func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte, err error) {
-	known, used := newResults(), map[string]json.RawMessage{}
+	known, used := newShardResults(), map[string]json.RawMessage{}
 	if recording != nil {
 		reader, err := gzip.NewReader(bytes.NewReader(recording))
 		if err != nil {
@@ -74,9 +74,9 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte,
 			return nil, nil, err
 		}
 	}
-	for _, a := range asked {
-		o := &Topologies{Failures: a.failures, Budget: decisionBudget, Set: strings.Fields(a.set), Question: a.question}
-		o.saw = func(run string, seen *outage.Observation) error {
+	for _, a := range decisionSpecs {
+		o := &TopologyCompare{Failures: a.failures, Budget: decisionBudget, Set: strings.Fields(a.set), Question: a.question}
+		o.onResult = func(run string, seen *outage.Observation) error {
 			result, err := json.Marshal(seen)
 			if err != nil {
 				return err
@@ -86,7 +86,7 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte,
 			return nil
 		}
 		begin := func([]string) error {
-			o.known = known
+			o.knownResults = known
 			return nil
 		}
 		d, err := o.compare(s, strings.Fields(a.topologies), begin)
@@ -95,7 +95,7 @@ func Decisions(s *cli.Streams, recording []byte) (all []Decision, needed []byte,
 		}
 		all = append(all, Decision{a.name, d})
 	}
-	lines := []any{header{Ksim: "recorded", Command: []string{"topology", "compare"}}}
+	lines := []any{shardHeader{Ksim: "recorded", Command: []string{"topology", "compare"}}}
 	for _, run := range slices.Sorted(maps.Keys(used)) {
 		lines = append(lines, map[string]any{"run": run, "result": used[run]})
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // writeExperiment writes a scenario as an experiment for a real cluster, with the timeline that its runs predict.
-func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) error {
+func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded []cli.Input) error {
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
 		if given(flag) {
@@ -29,7 +29,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) err
 	}
 	in := loaded[0]
 	cli.Warn(s.Err, in.Warnings)
-	runs := make([]*experiment.Recording, experiment.Seeds)
+	runs := make([]*experiment.Recording, experiment.DefaultSeeds)
 	if given("runs") {
 		if o.Runs < 2 {
 			return fmt.Errorf("--runs: %d, but a tolerance needs at least 2 runs", o.Runs)
@@ -38,7 +38,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) err
 	}
 	record := func(i int) (err error) {
 		runs[i], err = experiment.Record(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
-			Until: *cmp.Or(o.Until, &in.Moment.At), Progress: work.Look})
+			Until: *cmp.Or(o.Until, &in.Moment.At), Progress: work.OnProgress})
 		return err
 	}
 	write := func(runs []*experiment.Recording) (string, error) {
@@ -69,7 +69,7 @@ func (o *Run) experiment(s *cli.Streams, work *cli.Work, loaded []cli.Input) err
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(cli.Exact(s.Out, s.OutTerm), document)
+	_, err = io.WriteString(cli.RawWriter(s.Out, s.OutTerm), document)
 	return err
 }
 
@@ -85,9 +85,9 @@ type Verify struct {
 func (o *Verify) Do(s *cli.Streams, words []string) error {
 	read := func(file string) ([]byte, error) {
 		if file == "-" {
-			return files.Text(s.In, files.Most)
+			return files.ReadText(s.In, files.MaxFileSize)
 		}
-		data, err := files.Read(file, files.Most)
+		data, err := files.Read(file, files.MaxFileSize)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s", file, files.Reason(err))
 		}
@@ -97,7 +97,7 @@ func (o *Verify) Do(s *cli.Streams, words []string) error {
 	if len(inputs) == 0 {
 		return errors.New("ksim verify: want what was observed, as in -f events.json probes.log")
 	}
-	hints := experiment.Hints{Until: o.Until, Machines: map[string]string{}}
+	hints := experiment.VerifyOptions{Until: o.Until, Machines: map[string]string{}}
 	for _, pair := range o.Machine {
 		name, real, _ := strings.Cut(pair, "=")
 		if name == "" || real == "" {
@@ -107,7 +107,7 @@ func (o *Verify) Do(s *cli.Streams, words []string) error {
 	}
 	if o.Start != "" {
 		var err error
-		hints.Start, err = experiment.ReadTime(o.Start)
+		hints.Start, err = experiment.ParseTime(o.Start)
 		if err != nil {
 			return fmt.Errorf("--start: %v", err)
 		}
@@ -139,7 +139,7 @@ func (o *Verify) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 	} else {
-		tellVerdicts(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, timeline, report)
+		printVerdicts(layout.Page{Writer: s.Out, Width: s.Style("never").Width}, timeline, report)
 	}
 	if report.Verdict != runner.Pass {
 		return cli.ExitStatus(cli.ExitFailed)
@@ -147,14 +147,14 @@ func (o *Verify) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report) {
+func printVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report) {
 	if r.TimeZero.IsZero() {
-		page.Say("Time zero is not known: %s.", r.FoundBy)
+		page.Print("Time zero is not known: %s.", r.TimeZeroSource)
 	} else {
-		page.Say("Time zero is %s, from %s.", r.TimeZero.UTC().Format("2006-01-02T15:04:05.0Z"), r.FoundBy)
+		page.Print("Time zero is %s, from %s.", r.TimeZero.UTC().Format("2006-01-02T15:04:05.0Z"), r.TimeZeroSource)
 	}
 	for _, note := range r.Notes {
-		page.Say("%s", note)
+		page.Print("%s", note)
 	}
 	headings := map[string]string{"": "Must not happen, except as expected above"}
 	for _, step := range t.Steps {
@@ -165,7 +165,7 @@ func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report
 		if i == 0 || row.Step != r.Entries[i-1].Step {
 			rows = append(rows, []string{headings[row.Step]})
 		}
-		rows = append(rows, []string{sign(row), row.ID, about(row), expected(row), inTenths(row.Observed), row.Verdict})
+		rows = append(rows, []string{verdictSymbol(row), row.ID, describeRow(row), formatExpected(row), formatTenths(row.Observed), row.Verdict})
 		if counts[row.Verdict]++; row.Failed {
 			failed++
 		}
@@ -174,19 +174,19 @@ func tellVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Report
 		if i == 0 {
 			rows = append(rows, []string{"Not expected"})
 		}
-		when := inTenths(row.Observed) + " after " + row.Step
-		rows = append(rows, []string{sign(row), "", about(row), "", when, row.Verdict})
+		when := formatTenths(row.Observed) + " after " + row.Step
+		rows = append(rows, []string{verdictSymbol(row), "", describeRow(row), "", when, row.Verdict})
 	}
 	fmt.Fprintln(page)
 	page.Table(rows)
-	tellReasons(page, "Likely reasons", r.Entries, func(row experiment.Row) bool { return row.Failed })
-	tellReasons(page, "Not checked", r.Entries, func(r experiment.Row) bool { return r.Verdict == experiment.NotChecked })
-	page.Say("\n%s: %d as expected, %d not, %d not checked.", strings.ToUpper(r.Verdict), counts[experiment.AsExpected],
+	printReasons(page, "Likely reasons", r.Entries, func(row experiment.Row) bool { return row.Failed })
+	printReasons(page, "Not checked", r.Entries, func(r experiment.Row) bool { return r.Verdict == experiment.NotChecked })
+	page.Print("\n%s: %d as expected, %d not, %d not checked.", strings.ToUpper(r.Verdict), counts[experiment.AsExpected],
 		failed, counts[experiment.NotChecked])
 }
 
 // printReasons lists each reason once, with the entries that it applies to.
-func tellReasons(page layout.Page, heading string, rows []experiment.Row, wanted func(experiment.Row) bool) {
+func printReasons(page layout.Page, heading string, rows []experiment.Row, wanted func(experiment.Row) bool) {
 	var reasons []string
 	entries := map[string][]string{}
 	for _, row := range rows {
@@ -200,14 +200,14 @@ func tellReasons(page layout.Page, heading string, rows []experiment.Row, wanted
 		}
 	}
 	if reasons != nil {
-		page.Say("\n%s", heading)
+		page.Print("\n%s", heading)
 	}
 	for _, reason := range reasons {
-		page.Say("- %s: %s.", layout.Some(entries[reason], 6), reason)
+		page.Print("- %s: %s.", layout.JoinLimited(entries[reason], 6), reason)
 	}
 }
 
-func sign(row experiment.Row) string {
+func verdictSymbol(row experiment.Row) string {
 	switch {
 	case row.Failed:
 		return "✗"
@@ -217,28 +217,28 @@ func sign(row experiment.Row) string {
 	return "·"
 }
 
-func about(row experiment.Row) string {
+func describeRow(row experiment.Row) string {
 	if row.Probe != "" {
 		return "probe " + row.Probe + ": " + row.Figure
 	}
-	return strings.TrimSpace(row.Event + " " + layout.Whole(strings.TrimPrefix(row.Of, "workload/")))
+	return strings.TrimSpace(row.Event + " " + layout.NoBreak(strings.TrimPrefix(row.Of, "workload/")))
 }
 
-func expected(row experiment.Row) string {
+func formatExpected(row experiment.Row) string {
 	switch {
 	case row.Step == "":
 		return "never"
 	case row.Expected == nil:
 		return "any time"
 	}
-	text := inTenths(row.Expected) + "±" + inTenths(row.Tolerance)
+	text := formatTenths(row.Expected) + "±" + formatTenths(row.Tolerance)
 	if row.After != "" {
 		text = row.After + "+" + text
 	}
 	return text
 }
 
-func inTenths(s *runner.Seconds) string {
+func formatTenths(s *runner.Seconds) string {
 	if s == nil {
 		return ""
 	}

@@ -29,50 +29,50 @@ import (
 )
 
 //go:embed *.txt
-var texts embed.FS // read-only
+var templateFS embed.FS // read-only
 
 // writeReport writes a report from the named template.
 func writeReport(page layout.Page, name string, data any) error {
-	text, err := texts.ReadFile(name + ".txt")
+	text, err := templateFS.ReadFile(name + ".txt")
 	if err != nil {
 		return err
 	}
-	return page.Fill(string(text), words, data)
+	return page.Render(string(text), templateFuncs, data)
 }
 
 // RunOptions holds the options of `ksim run`.
-type Run struct {
+type RunOptions struct {
 	cli.Request
 	Runs          int
 	Output, Color cli.Choice
 	Experiment    cli.Choice
 	Until         *time.Duration // nil means the end of the scenario
-	HTML, JUnit   cli.File
+	HTML, JUnit   cli.OutputFile
 	Verbose       bool
 }
 
 // representativeRuns returns one run per scenario for display: the first that failed, or else the first.
-func shown(groups [][]*story.Run) (runs []*story.Run) {
+func representativeRuns(groups [][]*story.RunRecord) (runs []*story.RunRecord) {
 	for _, g := range groups {
-		failed := slices.IndexFunc(g, func(r *story.Run) bool { return !r.Passed })
+		failed := slices.IndexFunc(g, func(r *story.RunRecord) bool { return !r.Passed })
 		runs = append(runs, g[max(failed, 0)])
 	}
 	return runs
 }
 
 // Do runs the scenarios, and reports what happened.
-func (o *Run) Do(s *cli.Streams, words []string) error {
+func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if ptr.Deref(o.Until, 1) == 0 {
 		return errors.New("--until: 0, want a time from 1ms on")
 	}
-	work := cli.NewWork(s)
-	o.Trusting = true
+	work := cli.NewExecutor(s)
+	o.SkipValidation = true
 	loaded, err := o.LoadPart(words...)
 	if err != nil {
 		return err
 	}
 	if o.Experiment != "" {
-		return o.experiment(s, work, loaded)
+		return o.writeExperiment(s, work, loaded)
 	}
 	if err := o.HTML.Check(loaded); err != nil {
 		return err
@@ -96,15 +96,15 @@ func (o *Run) Do(s *cli.Streams, words []string) error {
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	runs, failed := work.Play(all, runner.Options{AllEvents: o.Verbose, Quiet: quiet})
+	runs, failed := work.RunAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet})
 	wall := time.Since(began)
-	var groups [][]*story.Run // one group per scenario, with a run for each seed
+	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
 	for i, in := range loaded {
-		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.Run) bool { return r == nil })
+		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.RunRecord) bool { return r == nil })
 		if len(group) == 0 {
 			continue
 		}
-		if err := in.CheckBegan(group...); err != nil {
+		if err := in.CheckStarted(group...); err != nil {
 			return err
 		}
 		if len(group) == o.Runs {
@@ -125,7 +125,7 @@ func (o *Run) Do(s *cli.Streams, words []string) error {
 	if failed != nil {
 		return cli.InternalError(failed)
 	}
-	if slices.ContainsFunc(shown(groups), func(r *story.Run) bool { return !r.Passed }) {
+	if slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return !r.Passed }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
@@ -133,16 +133,16 @@ func (o *Run) Do(s *cli.Streams, words []string) error {
 
 // compareWithUnchanged attaches a comparison with the unchanged scenario to the runs of a scenario with changed
 // settings. An error means that ksim itself failed.
-func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error {
-	if len(in.Changes()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
+func compareWithUnchanged(work *cli.Executor, in cli.Input, runs []*story.RunRecord) error {
+	if len(in.Overrides()) == 0 || in.FromObjects() || runs[0].Duration == 0 {
 		return nil
 	}
-	baseline := story.Baseline{Play: func(all []*scenario.Scenario, seeds []uint64) ([]*story.Run, error) {
+	baseline := story.Baseline{RunAll: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
 		inputs := slices.Repeat([]cli.Input{in}, len(all))
 		for i := range inputs {
 			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
 		}
-		return work.Play(inputs, runner.Options{Quiet: true})
+		return work.RunAll(inputs, runner.Options{OmitEvents: true})
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
 	if errors.Is(err, story.ErrInvalidUnchanged) || errors.Is(err, story.ErrLargeUnchanged) {
@@ -156,10 +156,10 @@ func compareWithUnchanged(work *cli.Work, in cli.Input, runs []*story.Run) error
 }
 
 // writeFiles writes the files of --html and --junit.
-func (o *Run) writeFiles(groups [][]*story.Run) error {
+func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer
-		if err := pages.HTML(&page, shown(groups)); err != nil {
+		if err := pages.HTML(&page, representativeRuns(groups)); err != nil {
 			return cli.InternalError(err)
 		}
 		if err := o.HTML.Write(page.Bytes()); err != nil {
@@ -177,23 +177,23 @@ func (o *Run) writeFiles(groups [][]*story.Run) error {
 }
 
 // write prints the report. Each group has the runs of one scenario.
-func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) error {
+func (o *RunOptions) write(s *cli.Streams, groups [][]*story.RunRecord, wall time.Duration) error {
 	if o.Output == "film" {
 		var films []*pages.Film
-		for _, run := range shown(groups) {
-			films = append(films, pages.FilmOf(run).Tell(run))
+		for _, run := range representativeRuns(groups) {
+			films = append(films, pages.NewFilm(run).AddStory(run))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
 	}
 	if o.Output != "text" {
 		out := s.Out
 		if o.Output == "yaml" { // bypass sanitizing: YAML would not decode an escape such as \u202e as JSON does
-			out = cli.Exact(out, s.OutTerm)
+			out = cli.RawWriter(out, s.OutTerm)
 		}
 		return cli.WriteDocuments(out, o.Output, o.documents(groups))
 	}
 	style := s.Style(o.Color)
-	style.Full = o.Verbose
+	style.FullOutput = o.Verbose
 	for i, g := range groups {
 		if i > 0 {
 			fmt.Fprintln(s.Out)
@@ -202,40 +202,40 @@ func (o *Run) write(s *cli.Streams, groups [][]*story.Run, wall time.Duration) e
 			fmt.Fprintf(s.Out, "==> %s <==\n", g[0].Source)
 		}
 		if o.Runs > 1 {
-			story.SpreadText(s.Out, g, wall, style)
+			story.WriteSpread(s.Out, g, wall, style)
 			continue
 		}
 		if o.Verbose {
 			story.WriteEvents(s.Out, g[0], style)
 			fmt.Fprintln(s.Out)
 		}
-		story.Text(s.Out, g[0], style)
+		story.WriteText(s.Out, g[0], style)
 	}
 	return nil
 }
 
 // multiRunDocument is the machine-readable output for several runs of one scenario.
-type spread struct {
-	File     string           `json:"file,omitempty"` // set only if several scenarios were requested
-	Scenario string           `json:"scenario"`
-	Seed     uint64           `json:"seed"`
-	Runs     int              `json:"runs"`
-	Verdict  string           `json:"verdict"`
-	Passed   int              `json:"passed"`
-	Figures  []story.Figure   `json:"figures"`
-	Results  []*runner.Result `json:"results"`
-	changed
+type multiRunDocument struct {
+	File     string            `json:"file,omitempty"` // set only if several scenarios were requested
+	Scenario string            `json:"scenario"`
+	Seed     uint64            `json:"seed"`
+	Runs     int               `json:"runs"`
+	Verdict  string            `json:"verdict"`
+	Passed   int               `json:"passed"`
+	Figures  []story.Statistic `json:"figures"`
+	Results  []*runner.Result  `json:"results"`
+	settingChanges
 }
 
 // singleRunDocument is the machine-readable output for one run.
-type named struct {
+type singleRunDocument struct {
 	File string `json:"file,omitempty"` // distinguishes scenarios with the same name in different files
 	*runner.Result
-	changed
+	settingChanges
 }
 
 // settingChanges is the part of an output document that describes changed settings.
-type changed struct {
+type settingChanges struct {
 	Changed    string      `json:"changed,omitempty"`
 	Remarks    []string    `json:"remarks,omitempty"`
 	Comparison *story.Diff `json:"comparison,omitempty"`
@@ -243,26 +243,26 @@ type changed struct {
 
 // documents returns the machine-readable output. Several runs of a scenario form one document with statistics for every
 // metric. With JSON lines, or one run per scenario, each run is its own document.
-func (o *Run) documents(groups [][]*story.Run) (all []any) {
+func (o *RunOptions) documents(groups [][]*story.RunRecord) (all []any) {
 	for _, g := range groups {
 		file := ""
 		if len(groups) > 1 {
 			file = g[0].File
 		}
-		changes := changed{Changed: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
+		changes := settingChanges{Changed: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
-				all = append(all, named{File: file, Result: run.Result, changed: changes})
+				all = append(all, singleRunDocument{File: file, Result: run.Result, settingChanges: changes})
 			}
 			continue
 		}
-		d := spread{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.Pass,
-			Figures: story.Spread(g), changed: changes}
+		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.Pass,
+			Figures: story.Spread(g), settingChanges: changes}
 		for _, run := range g {
 			d.Results = append(d.Results, run.Result)
 			switch {
 			case run.Unjudged:
-				d.Verdict = runner.Open
+				d.Verdict = runner.Undecided
 			case run.Passed:
 				d.Passed++
 			default:

@@ -38,13 +38,13 @@ type Shards struct {
 	KubernetesJob int    // number of pods in a Job that runs all shards; 0 for no Job
 	Image         string // container image for the Job's pods
 
-	known  *results // results of runs that do not need to be simulated
-	merges bool
-	i, n   int // this is shard i of n; n is 0 without sharding
+	knownResults *shardResults // results of runs that do not need to be simulated
+	merging      bool
+	index, count int // this is shard i of n; n is 0 without sharding
 
-	lock sync.Mutex
-	out  io.Writer // where a shard writes its results
-	lost error     // the first error from writing a result
+	mu       sync.Mutex
+	out      io.Writer // where a shard writes its results
+	writeErr error     // the first error from writing a result
 }
 
 // maxShards is the largest allowed number of shards. A heuristic: more than any command has runs.
@@ -55,8 +55,8 @@ const maxShards = 10000
 var errOutputComplete = cli.ExitStatus(cli.ExitOK)
 
 // commandWithoutShardFlags returns the command line without the sharding flags.
-func studied(c *cobra.Command) []string {
-	flags := slices.DeleteFunc(cli.Given(c), func(flag string) bool {
+func commandWithoutShardFlags(c *cobra.Command) []string {
+	flags := slices.DeleteFunc(cli.ChangedFlags(c), func(flag string) bool {
 		name, _, _ := strings.Cut(flag[2:], "=")
 		return slices.Contains([]string{"shard", "results", "kubernetes-job", "image"}, name)
 	})
@@ -65,7 +65,7 @@ func studied(c *cobra.Command) []string {
 
 // prepare sets up sharding for the runs. files are the files that the command reads. With --kubernetes-job, it prints
 // the Job instead and returns errOutputComplete.
-func (o *Shards) begin(s *cli.Streams, files []string) error {
+func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	if o.Results != "" && o.Shard == "" {
 		return errors.New("--results: want --shard, too")
 	}
@@ -81,19 +81,19 @@ func (o *Shards) begin(s *cli.Streams, files []string) error {
 		}
 		return errOutputComplete
 	}
-	o.known, o.merges = s.Command.Context().Value(merged{}).(*results)
-	if o.Shard == "" && !o.merges {
-		o.known = newResults()
+	o.knownResults, o.merging = s.Command.Context().Value(mergedResultsKey{}).(*shardResults)
+	if o.Shard == "" && !o.merging {
+		o.knownResults = newShardResults()
 		return nil
 	}
-	_, _ = fmt.Sscanf(o.Shard, "%d/%d", &o.i, &o.n)
-	if !o.merges && (fmt.Sprintf("%d/%d", o.i, o.n) != o.Shard || o.n < max(o.i, 1) || o.n > maxShards || o.i < 0) {
+	_, _ = fmt.Sscanf(o.Shard, "%d/%d", &o.index, &o.count)
+	if !o.merging && (fmt.Sprintf("%d/%d", o.index, o.count) != o.Shard || o.count < max(o.index, 1) || o.count > maxShards || o.index < 0) {
 		return fmt.Errorf("--shard: %q, want i/n, as 1/4 to 4/4", o.Shard)
 	}
 	if slices.Contains(files, "/dev/stdin") {
 		return errors.New("--shard: want files, not standard input: ksim merge reads them again")
 	}
-	h := &header{Ksim: session.Version(), Command: studied(s.Command), Files: map[string]string{}}
+	h := &shardHeader{Ksim: session.Version(), Command: commandWithoutShardFlags(s.Command), Files: map[string]string{}}
 	for _, file := range files {
 		from, err := cli.ReadFile(file, "a file that the command reads") // hash the decompressed contents, because a Job's pods get gzipped files
 		if err != nil {
@@ -101,48 +101,48 @@ func (o *Shards) begin(s *cli.Streams, files []string) error {
 		}
 		h.Files[file] = fmt.Sprintf("%x", sha256.Sum256(from.Data))
 	}
-	if o.merges {
-		h.Command = o.known.Command // ksim merge may use a different output format
-		return o.known.belongs(h, "ksim merge")
+	if o.merging {
+		h.Command = o.knownResults.Command // ksim merge may use a different output format
+		return o.knownResults.checkHeader(h, "ksim merge")
 	}
-	return o.open(s, h)
+	return o.openOutput(s, h)
 }
 
 // runAll returns the result of each run. names are the commands that reproduce the runs. A shard executes only its own
 // runs and then returns errOutputComplete, unless needed says that every shard needs all results to continue.
-func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play func(i int) (T, error)) ([]T, error) {
+func runAll[T any](w *cli.Executor, o *Shards, names []string, needed bool, simulate func(i int) (T, error)) ([]T, error) {
 	found := make([]T, len(names))
 	var wanted []int
 	for i, name := range names {
-		if result, known := o.known.runs[name]; known {
+		if result, known := o.knownResults.runs[name]; known {
 			err := json.Unmarshal(result, &found[i])
 			if err != nil {
 				return nil, fmt.Errorf("the result of %s cannot be read: %v", name, err)
 			}
-		} else if needed || o.n == 0 || i%o.n == o.i%o.n { // a Job's pods are numbered from 0, so shard 0 equals shard n
+		} else if needed || o.count == 0 || i%o.count == o.index%o.count { // a Job's pods are numbered from 0, so shard 0 equals shard n
 			wanted = append(wanted, i)
 		}
 	}
-	if o.merges && len(wanted) > 0 {
+	if o.merging && len(wanted) > 0 {
 		w.Note("%d of %d runs are not in the results; they are played now", len(wanted), len(names))
 	}
 	if err := w.Each(len(wanted), "runs", func(k int) (err error) {
 		i := wanted[k]
-		if !o.writes(nil) { // writing has failed, so further runs would be wasted
+		if !o.writeLine(nil) { // writing has failed, so further runs would be wasted
 			return nil
 		}
-		if found[i], err = play(i); err != nil {
+		if found[i], err = simulate(i); err != nil {
 			return fmt.Errorf("%s: %w", names[i], err)
 		}
-		o.writes(map[string]any{"run": names[i], "result": found[i]})
+		o.writeLine(map[string]any{"run": names[i], "result": found[i]})
 		return nil
 	}); err != nil {
 		return nil, cli.InternalError(err)
 	}
-	if o.lost != nil {
-		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.Results, "standard output"), files.Reason(o.lost))
+	if o.writeErr != nil {
+		return nil, fmt.Errorf("--shard: %s: %s", cmp.Or(o.Results, "standard output"), files.Reason(o.writeErr))
 	}
-	if o.n > 0 && !needed {
+	if o.count > 0 && !needed {
 		return nil, errOutputComplete
 	}
 	return found, nil
@@ -150,22 +150,22 @@ func playAll[T any](w *cli.Work, o *Shards, names []string, needed bool, play fu
 
 // writeLine writes a line of a shard's results, unless line is nil, and reports whether all writes so far succeeded.
 // Each result is written as soon as its run ends, so an interruption loses only the runs in progress.
-func (o *Shards) writes(line any) bool {
-	o.lock.Lock()
-	defer o.lock.Unlock()
-	if o.n > 0 && line != nil && o.lost == nil {
-		o.lost = cli.WriteDocuments(o.out, "jsonl", []any{line})
+func (o *Shards) writeLine(line any) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.count > 0 && line != nil && o.writeErr == nil {
+		o.writeErr = cli.WriteDocuments(o.out, "jsonl", []any{line})
 	}
-	return o.lost == nil
+	return o.writeErr == nil
 }
 
 // mergedResultsKey is the context key for the shard results that Merge passes to a command.
-type merged struct{}
+type mergedResultsKey struct{}
 
 // Merge repeats the shards' command, using their results instead of simulating. A non-empty output overrides their
 // output format.
 func Merge(root *cobra.Command, files []string, output string) error {
-	all := newResults()
+	all := newShardResults()
 	for _, name := range files {
 		from, err := cli.ReadFile(name, "a file that --shard has written")
 		if err != nil {
@@ -175,65 +175,65 @@ func Merge(root *cobra.Command, files []string, output string) error {
 			return err
 		}
 	}
-	if all.header == nil {
+	if all.shardHeader == nil {
 		return fmt.Errorf("%s: no results", strings.Join(files, ", "))
 	}
 	args := slices.Clone(all.Command)
 	c, _, err := root.Find(args)
 	if err != nil || c.Flags().Lookup("shard") == nil {
 		return fmt.Errorf("%s: no results of a command that has --shard: %s",
-			files[0], typed(args))
+			files[0], formatCommand(args))
 	}
 	if output != "" {
 		args = append(args, "--output="+output)
 	}
 	root.SetArgs(args)
-	return root.ExecuteContext(context.WithValue(context.Background(), merged{}, all))
+	return root.ExecuteContext(context.WithValue(context.Background(), mergedResultsKey{}, all))
 }
 
 // formatCommand formats arguments as a shell-quoted ksim command line.
-func typed(args []string) string {
+func formatCommand(args []string) string {
 	text := "ksim"
 	for _, arg := range args {
-		text += " " + printable.Quoted(arg)
+		text += " " + printable.ShellQuote(arg)
 	}
 	return text
 }
 
 // formatRunCommand returns the "ksim run" command that reproduces a run.
-func runOf(words, set []string) string {
-	text := typed(append([]string{"run"}, words...))
+func formatRunCommand(words, set []string) string {
+	text := formatCommand(append([]string{"run"}, words...))
 	for _, setting := range set {
 		name, value, _ := strings.Cut(setting, "=")
-		text += " --set " + name + "=" + printable.Quoted(value)
+		text += " --set " + name + "=" + printable.ShellQuote(value)
 	}
 	return text
 }
 
 // shardHeader is the first line of a shard's results. It identifies the command that produced them.
-type header struct {
+type shardHeader struct {
 	Ksim    string            `json:"ksim"` // the ksim version
 	Command []string          `json:"command"`
 	Files   map[string]string `json:"files,omitempty"` // SHA-256 of each file that the command reads
 }
 
 // shardResults holds the results that shards have written, keyed by the command that reproduces each run.
-type results struct {
-	*header // nil until a header has been read
-	runs    map[string]json.RawMessage
+type shardResults struct {
+	*shardHeader // nil until a header has been read
+	runs         map[string]json.RawMessage
 }
 
-func newResults() *results { return &results{runs: map[string]json.RawMessage{}} }
+func newShardResults() *shardResults { return &shardResults{runs: map[string]json.RawMessage{}} }
 
 // checkHeader returns an error unless h describes the same ksim version, command and files as the results so far.
-func (r *results) belongs(h *header, where string) error {
-	r.header = cmp.Or(r.header, h)
+func (r *shardResults) checkHeader(h *shardHeader, where string) error {
+	r.shardHeader = cmp.Or(r.shardHeader, h)
 	if h.Ksim != r.Ksim {
 		return fmt.Errorf("%s: ksim %s has written results, and ksim %s others", where, r.Ksim, h.Ksim)
 	}
 	if !slices.Equal(h.Command, r.Command) {
 		return fmt.Errorf("%s: there are results of two commands: %s, and %s", where,
-			typed(r.Command), typed(h.Command))
+			formatCommand(r.Command), formatCommand(h.Command))
 	}
 	if !maps.Equal(h.Files, r.Files) {
 		return fmt.Errorf("%s: the files that the command reads have changed since: %s", where,
@@ -244,24 +244,24 @@ func (r *results) belongs(h *header, where string) error {
 
 // read adds the results in a file, and returns how many bytes it used. It ignores an incomplete last line, which an
 // interrupted shard may leave.
-func (r *results) read(name string, text []byte) (int, error) {
+func (r *shardResults) read(name string, text []byte) (int, error) {
 	text = text[:bytes.LastIndexByte(text, '\n')+1]
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
 		where := fmt.Sprintf("%s:%d:1", name, number)
 		var row struct {
-			header
+			shardHeader
 			Run    string
 			Result json.RawMessage
 		}
 		if err := json.Unmarshal(line, &row); err == nil && row.Command != nil {
-			if err := r.belongs(&row.header, where); err != nil {
+			if err := r.checkHeader(&row.shardHeader, where); err != nil {
 				return 0, err
 			}
 			continue
 		}
-		if row.Run == "" || row.Result == nil || r.header == nil {
+		if row.Run == "" || row.Result == nil || r.shardHeader == nil {
 			return 0, fmt.Errorf("%s: not a result, want lines that --shard has written", where)
 		}
 		if r.runs[row.Run] != nil && !bytes.Equal(r.runs[row.Run], row.Result) {
@@ -273,10 +273,10 @@ func (r *results) read(name string, text []byte) (int, error) {
 }
 
 // openOutput starts a shard's output. If the --results file already has results, it resumes after them.
-func (o *Shards) open(s *cli.Streams, h *header) error {
-	o.out, o.known = cli.Exact(s.Out, s.OutTerm), newResults()
+func (o *Shards) openOutput(s *cli.Streams, h *shardHeader) error {
+	o.out, o.knownResults = cli.RawWriter(s.Out, s.OutTerm), newShardResults()
 	if o.Results != "" {
-		text, err := files.Read(o.Results, files.Most)
+		text, err := files.Read(o.Results, files.MaxFileSize)
 		if err == nil && !bytes.HasPrefix([]byte(`{"ksim":`), text[:min(len(text), 8)]) {
 			err = errors.New("it is not empty, and has no results")
 		}
@@ -288,7 +288,7 @@ func (o *Shards) open(s *cli.Streams, h *header) error {
 			return fmt.Errorf("--results: %s: %s", o.Results, files.Reason(err))
 		}
 		o.out = file
-		complete, err := o.known.read(o.Results, text)
+		complete, err := o.knownResults.read(o.Results, text)
 		if err != nil {
 			return err
 		}
@@ -296,10 +296,10 @@ func (o *Shards) open(s *cli.Streams, h *header) error {
 			return err
 		}
 	}
-	if o.known.header == nil {
-		o.writes(h)
+	if o.knownResults.shardHeader == nil {
+		o.writeLine(h)
 	}
-	return o.known.belongs(h, "--results: "+o.Results)
+	return o.knownResults.checkHeader(h, "--results: "+o.Results)
 }
 
 // jobTemplate defines an Indexed Job in which each pod runs one shard, and a ConfigMap with the files that the command
@@ -309,7 +309,7 @@ func (o *Shards) open(s *cli.Streams, h *header) error {
 var jobTemplate string
 
 // maxConfigMapBytes is the largest ConfigMap that API validation accepts.
-const maxConfigMap = 1 << 20
+const maxConfigMapBytes = 1 << 20
 
 // inputFile is an input file of the command, gzipped and base64-encoded. ksim can read gzipped files directly.
 type inputFile struct{ Path, Packed string }
@@ -334,13 +334,13 @@ func (o *Shards) writeJob(s *cli.Streams, files []string) error {
 		packed = append(packed, inputFile{filepath.ToSlash(filepath.Clean(file)),
 			base64.StdEncoding.EncodeToString(small.Bytes())})
 	}
-	if size > maxConfigMap {
+	if size > maxConfigMapBytes {
 		return fmt.Errorf("--kubernetes-job: the files have %d KiB when packed; a ConfigMap takes %d. "+
-			"Run the shards with --shard where the files are", size>>10, maxConfigMap>>10)
+			"Run the shards with --shard where the files are", size>>10, maxConfigMapBytes>>10)
 	}
 	job := template.Must(template.New("job").Parse(jobTemplate))
-	return job.Execute(cli.Exact(s.Out, s.OutTerm), map[string]any{"Files": packed, "Pods": o.KubernetesJob,
-		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(studied(s.Command), o.KubernetesJob)})
+	return job.Execute(cli.RawWriter(s.Out, s.OutTerm), map[string]any{"Files": packed, "Pods": o.KubernetesJob,
+		"Image": cmp.Or(o.Image, "ksim"), "Args": jobArgs(commandWithoutShardFlags(s.Command), o.KubernetesJob)})
 }
 
 // jobArgs returns the command line of each pod. It escapes "$", so that the kubelet expands only

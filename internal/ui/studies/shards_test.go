@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestResultsThatDoNotBelongTogetherAreRefused(t *testing.T) {
-	all := newResults()
+func TestMismatchedShardResultsAreRejected(t *testing.T) {
+	all := newShardResults()
 	_, err := all.read("1", []byte(`{"ksim":"1.0","command":["whatif"],"shard":"1/2"}
 {"run":"a","result":1}
 `))

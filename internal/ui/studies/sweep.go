@@ -25,7 +25,7 @@ type Sweep struct {
 }
 
 // maxCombinations is the largest allowed number of value combinations. A heuristic: a larger table is unreadable.
-const maxTried = 100
+const maxCombinations = 100
 
 // combinations returns each combination of the values, as lists of name=value.
 func combinations(set []string) ([][]string, error) {
@@ -50,8 +50,8 @@ func combinations(set []string) ([][]string, error) {
 			}
 		}
 		all = next
-		if len(all) > maxTried {
-			return nil, fmt.Errorf("--set: more than %d combinations", maxTried)
+		if len(all) > maxCombinations {
+			return nil, fmt.Errorf("--set: more than %d combinations", maxCombinations)
 		}
 	}
 	return slices.CompactFunc(all, slices.Equal[[]string]), nil
@@ -66,7 +66,7 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 	if len(all) < 2 {
 		return errors.New("--set: want several values of a setting, as in --set workers=2,4,6")
 	}
-	work := cli.NewWork(s)
+	work := cli.NewExecutor(s)
 	var inputs []cli.Input
 	var runs []string // the command that reproduces each run
 	for _, set := range all {
@@ -76,18 +76,18 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 		inputs = append(inputs, loaded[0])
-		run := runOf(words, set)
+		run := formatRunCommand(words, set)
 		if o.Seed != nil {
 			run += fmt.Sprintf(" --seed %d", *o.Seed)
 		}
 		runs = append(runs, run)
 	}
 	cli.Warn(s.Err, inputs[0].Warnings)
-	if err := o.begin(s, inputs[0].Files); err != nil {
+	if err := o.prepare(s, inputs[0].Files); err != nil {
 		return err
 	}
-	columns, err := playAll(work, &o.Shards, runs, false, func(i int) (*column, error) {
-		return try(inputs[i].Scenario, inputs[i].Moment.Seed, work.Look)
+	columns, err := runAll(work, &o.Shards, runs, false, func(i int) (*sweepColumn, error) {
+		return runCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
 	})
 	if err != nil {
 		return err
@@ -98,25 +98,25 @@ func (o *Sweep) Do(s *cli.Streams, words []string) error {
 	if o.Output == "json" {
 		return cli.WriteJSON(s.Out, columns)
 	}
-	sweepText(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
+	printSweep(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
 	return nil
 }
 
 // sweepColumn holds the results of a scenario for one combination of values.
-type column struct {
-	Set      []string          `json:"set"` // the settings, as name=value
-	Run      string            `json:"run"`
-	Figures  []figure          `json:"figures"`
-	Guidance []runner.Crossing `json:"guidance,omitempty"`
+type sweepColumn struct {
+	Set      []string                    `json:"set"` // the settings, as name=value
+	Run      string                      `json:"run"`
+	Figures  []sweepMetric               `json:"figures"`
+	Guidance []runner.GuidelineViolation `json:"guidance,omitempty"`
 }
 
-type figure struct {
+type sweepMetric struct {
 	story.Outcome
 	Cost bool `json:"cost,omitempty"` // the metric was measured while nothing fails
 }
 
 // runCombination runs a scenario, and then measures the cost of its settings without its steps.
-func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*column, error) {
+func runCombination(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*sweepColumn, error) {
 	s, err := s.ForSeed(seed)
 	if err != nil {
 		return nil, err
@@ -129,24 +129,24 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*col
 			free.Expect = append(free.Expect, e)
 		}
 	}
-	o, err := story.Play(&free, seed, runner.Options{Quiet: true, Progress: look})
+	o, err := story.Simulate(&free, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return nil, err
 	}
-	c := &column{Guidance: o.Guidance}
+	c := &sweepColumn{Guidance: o.Guidance}
 	for _, e := range o.Expectations {
 		until := story.Amount{Value: e.T.Seconds()}
 		if e.Verdict == runner.Fail {
 			until = story.Amount{None: "not by the end: " + e.Evidence()}
 		}
-		if e.Becoming || e.Verdict == runner.Fail {
-			c.Figures = append(c.Figures, figure{story.Outcome{Name: e.Name, Unit: "time", Amount: until}, false})
+		if e.IsMeasurement || e.Verdict == runner.Fail {
+			c.Figures = append(c.Figures, sweepMetric{story.Outcome{Name: e.Name, Unit: "time", Amount: until}, false})
 		}
 	}
 	for _, f := range story.Outcomes(o) {
-		c.Figures = append(c.Figures, figure{f, false})
+		c.Figures = append(c.Figures, sweepMetric{f, false})
 	}
-	if err := c.costs(s, seed, look); err != nil {
+	if err := c.measureCosts(s, seed, progress); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -156,17 +156,17 @@ func try(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) (*col
 // for 10, 20, 30, 40 and 50 seconds. A heuristic: these span the usual grace periods, and heartbeats are ten seconds
 // apart.
 const (
-	calmFor       = 5 * time.Minute
-	interruptions = "for length in 10 20 30 40 50; do\n" +
+	idleDuration    = 5 * time.Minute
+	isolationScript = "for length in 10 20 30 40 50; do\n" +
 		"fault isolate WORKER; sleep $length; fault heal WORKER; sleep $((180 - length))\ndone"
-	interrupted = 16 * time.Minute
+	isolationRunDuration = 16 * time.Minute
 )
 
 // measureCosts measures what a cluster's settings cost while nothing fails.
-func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duration) bool) error {
+func (c *sweepColumn) measureCosts(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
 	idle := *s
-	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(calmFor)
-	played, err := story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look})
+	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(idleDuration)
+	played, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
 	}
@@ -175,9 +175,9 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 	}
 	add := func(name string, value float64) {
 		cost := story.Outcome{Name: name, Unit: "count", Amount: story.Amount{Value: value}}
-		c.Figures = append(c.Figures, figure{cost, true})
+		c.Figures = append(c.Figures, sweepMetric{cost, true})
 	}
-	count := func(run *story.Run, counts func(story.Change) bool) (n float64) {
+	count := func(run *story.RunRecord, counts func(story.Change) bool) (n float64) {
 		for _, change := range run.Changes {
 			if change.T > run.Start && counts(change) {
 				n++
@@ -185,16 +185,16 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 		}
 		return n
 	}
-	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/calmFor.Minutes())
+	add("writes to etcd a minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/idleDuration.Minutes())
 	newLeader := func(c story.Change) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
 	add("changes of leaders in 5 minutes", count(played, newLeader))
 	if len(s.Spec.Workers) == 0 {
 		return nil
 	}
-	idle.Duration = ptr.To(interrupted)
+	idle.Duration = ptr.To(isolationRunDuration)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
-		Run: strings.ReplaceAll(interruptions, "WORKER", s.Spec.Workers[0].Name)}}
-	played, err = story.Play(&idle, seed, runner.Options{Quiet: true, Progress: look})
+		Run: strings.ReplaceAll(isolationScript, "WORKER", s.Spec.Workers[0].Name)}}
+	played, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
 	}
@@ -204,9 +204,9 @@ func (c *column) costs(s *scenario.Scenario, seed uint64, look func(time.Duratio
 }
 
 // printSweep writes a column for each combination of values, split into several tables if the columns do not fit.
-func sweepText(page layout.Page, scenario string, columns []*column) {
+func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 	rows, widest := [][]string{}, 0
-	row := func(title string, cell func(*column) string) {
+	row := func(title string, cell func(*sweepColumn) string) {
 		cells := []string{title}
 		for _, c := range columns {
 			cells = append(cells, cell(c))
@@ -216,7 +216,7 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 	}
 	for i, set := range columns[0].Set {
 		name, _, _ := strings.Cut(set, "=")
-		row(name[strings.LastIndexByte(name, '.')+1:], func(c *column) string { return c.Set[i][len(name)+1:] })
+		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepColumn) string { return c.Set[i][len(name)+1:] })
 	}
 	for _, costs := range []bool{false, true} {
 		if rows = append(rows, []string{""}); costs {
@@ -225,13 +225,13 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 		for _, c := range columns {
 			for _, f := range c.Figures {
 				if f.Cost == costs && !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == f.Name }) {
-					row(f.Name, func(c *column) string { return c.text(f) })
+					row(f.Name, func(c *sweepColumn) string { return c.formatCell(f) })
 				}
 			}
 		}
 	}
 	rows = append(rows, guidanceRows(columns)...)
-	page.Say("%s: a run for each value", scenario)
+	page.Print("%s: a run for each value", scenario)
 	const titles = 32
 	fit := max((page.Width-titles)/(widest+2), 1)
 	for from := 0; from < len(columns); from += fit {
@@ -242,19 +242,19 @@ func sweepText(page layout.Page, scenario string, columns []*column) {
 			}
 			part = append(part, r)
 		}
-		page.Say("")
+		page.Print("")
 		page.Table(part)
 	}
-	sayGuidance(page, columns)
-	page.Say("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
-		"seconds.\n\nTo see the first of the runs:\n  %s", layout.Whole(columns[0].Run))
+	printGuidance(page, columns)
+	page.Print("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
+		"seconds.\n\nTo see the first of the runs:\n  %s", layout.NoBreak(columns[0].Run))
 }
 
 // firstViolations returns the first violation of each published guidance topic, and the column in which it was found.
-func firstCrossings(columns []*column) (crossings []runner.Crossing, where []*column) {
+func firstViolations(columns []*sweepColumn) (crossings []runner.GuidelineViolation, where []*sweepColumn) {
 	for _, c := range columns {
 		for _, g := range c.Guidance {
-			if !slices.ContainsFunc(crossings, func(known runner.Crossing) bool { return known.Topic == g.Topic }) {
+			if !slices.ContainsFunc(crossings, func(known runner.GuidelineViolation) bool { return known.Topic == g.Topic }) {
 				crossings, where = append(crossings, g), append(where, c)
 			}
 		}
@@ -263,8 +263,8 @@ func firstCrossings(columns []*column) (crossings []runner.Crossing, where []*co
 }
 
 // guidanceRows returns a row for each guidance topic that any column violates.
-func guidanceRows(columns []*column) (rows [][]string) {
-	crossings, _ := firstCrossings(columns)
+func guidanceRows(columns []*sweepColumn) (rows [][]string) {
+	crossings, _ := firstViolations(columns)
 	for _, crossed := range crossings {
 		if rows == nil {
 			rows = [][]string{{""}, {"PUBLISHED GUIDANCE"}}
@@ -272,7 +272,7 @@ func guidanceRows(columns []*column) (rows [][]string) {
 		cells := []string{crossed.Topic}
 		for _, c := range columns {
 			cell := "met"
-			if slices.ContainsFunc(c.Guidance, func(g runner.Crossing) bool { return g.Topic == crossed.Topic }) {
+			if slices.ContainsFunc(c.Guidance, func(g runner.GuidelineViolation) bool { return g.Topic == crossed.Topic }) {
 				cell = "not met"
 			}
 			cells = append(cells, cell)
@@ -283,16 +283,16 @@ func guidanceRows(columns []*column) (rows [][]string) {
 }
 
 // printGuidance explains each guidance topic for the first column that violates it.
-func sayGuidance(page layout.Page, columns []*column) {
-	crossings, where := firstCrossings(columns)
+func printGuidance(page layout.Page, columns []*sweepColumn) {
+	crossings, where := firstViolations(columns)
 	for i, g := range crossings {
-		page.Say("\nWith %s: %s %s (%s)", strings.Join(where[i].Set, ", "), g.Says, g.Beyond, g.Source)
+		page.Print("\nWith %s: %s %s (%s)", strings.Join(where[i].Set, ", "), g.Says, g.Beyond, g.Source)
 	}
 }
 
 // formatCell formats the column's value for the metric of a row.
-func (c *column) text(row figure) string {
-	i := slices.IndexFunc(c.Figures, func(f figure) bool { return f.Name == row.Name })
+func (c *sweepColumn) formatCell(row sweepMetric) string {
+	i := slices.IndexFunc(c.Figures, func(f sweepMetric) bool { return f.Name == row.Name })
 	switch {
 	case i < 0 && (row.Cost || row.Unit == "time"):
 		return "-"

@@ -18,7 +18,7 @@ import (
 )
 
 // TopologyCompare holds the options of `ksim topology compare`.
-type Topologies struct {
+type TopologyCompare struct {
 	Failures int
 	Every    bool
 	Budget   time.Duration
@@ -28,7 +28,7 @@ type Topologies struct {
 	Output   cli.Choice
 	Shards
 
-	saw func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
+	onResult func(run string, seen *outage.Observation) error // called with the result of each run; may be nil
 }
 
 // The defaults of --failures and --budget.
@@ -50,14 +50,14 @@ const eventsPerSecond = 1_000_000
 const maxStates = 1_000_000
 
 // Do simulates the failures of each topology, and compares what users lose.
-func (o *Topologies) Do(s *cli.Streams, words []string) error {
+func (o *TopologyCompare) Do(s *cli.Streams, words []string) error {
 	if o.Failures < 1 || o.Failures > maxFailures {
 		return fmt.Errorf("--failures: %d, want 1 to %d", o.Failures, maxFailures)
 	}
 	if o.Budget < 0 || o.Budget > 24*time.Hour {
 		return fmt.Errorf("--budget: %s, want 0s to 24h", o.Budget)
 	}
-	d, err := o.compare(s, words, func(files []string) error { return o.begin(s, files) })
+	d, err := o.compare(s, words, func(files []string) error { return o.prepare(s, files) })
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (o *Topologies) Do(s *cli.Streams, words []string) error {
 
 // compare simulates the runs whose results are not known yet. Before the first one, it calls begin with the files that
 // it has read.
-func (o *Topologies) compare(s *cli.Streams, words []string,
+func (o *TopologyCompare) compare(s *cli.Streams, words []string,
 	begin func(files []string) error) (*review.Document, error) {
 	rates, err := readRates(o.Rates)
 	if err != nil {
@@ -99,7 +99,7 @@ func (o *Topologies) compare(s *cli.Streams, words []string,
 	if err := begin(files); err != nil {
 		return nil, err
 	}
-	if err := o.play(cli.NewWork(s), studies, &rates); err != nil {
+	if err := o.runStudies(cli.NewExecutor(s), studies, &rates); err != nil {
 		return nil, err
 	}
 	d := &review.Document{Review: outage.NewReview(studies, rates), Question: o.Question, Command: o.command(words),
@@ -116,7 +116,7 @@ func (o *Topologies) compare(s *cli.Streams, words []string,
 }
 
 // command returns the command line that reproduces the comparison.
-func (o *Topologies) command(words []string) string {
+func (o *TopologyCompare) command(words []string) string {
 	args := append([]string{"topology", "compare"}, words...)
 	for _, set := range o.Set {
 		args = append(args, "--set", set)
@@ -133,7 +133,7 @@ func (o *Topologies) command(words []string) string {
 	if o.Every {
 		args = append(args, "--every")
 	}
-	return typed(args)
+	return formatCommand(args)
 }
 
 // readRates reads the failure rates from a file. Without a file, it returns the defaults.
@@ -150,7 +150,7 @@ func readRates(file string) (availability.Rates, error) {
 
 // variants returns each topology with each combination of the --set values. A variant is named after the values that
 // differ.
-func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
+func (o *TopologyCompare) variants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
 	sets, err := combinations(o.Set)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) (
 					name = append(name, setting[strings.LastIndexByte(field, '.')+1:])
 				}
 			}
-			variant, ignored, err := outage.Vary(t, params)
+			variant, ignored, err := outage.WithOverrides(t, params)
 			if err != nil {
 				return nil, err
 			}
@@ -185,8 +185,8 @@ func (o *Topologies) variants(s *cli.Streams, topologies []*scenario.Topology) (
 }
 
 // studies returns a study of each topology.
-func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
-	topologies, err := cli.Topologies(words)
+func (o *TopologyCompare) studies(s *cli.Streams, words []string, reboot time.Duration) (all []*outage.Study, err error) {
+	topologies, err := cli.LoadTopologies(words)
 	if err != nil {
 		return nil, err
 	}
@@ -199,10 +199,10 @@ func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duratio
 			return nil, fmt.Errorf("%s: workers: 0, want 1 or more: the application has to run somewhere", t.Name)
 		}
 		study := outage.NewStudy(t, o.Failures, o.Every, reboot)
-		n := study.States()
+		n := study.NumCombinations()
 		if n > maxStates {
 			return nil, fmt.Errorf("%s: --failures: %d, want less: %d parts can fail in %s combinations, and at most %s are "+
-				"compared", t.Name, o.Failures, len(study.Parts), outage.Digits(n), outage.Digits(maxStates))
+				"compared", t.Name, o.Failures, len(study.Units), outage.FormatNumber(n), outage.FormatNumber(maxStates))
 		}
 		all = append(all, study)
 	}
@@ -211,38 +211,38 @@ func (o *Topologies) studies(s *cli.Streams, words []string, reboot time.Duratio
 
 // runStudies executes the runs that the studies need, plus those that the budget allows. Every shard needs the results
 // of the early rounds, because they determine the later runs.
-func (o *Topologies) play(work *cli.Work, studies []*outage.Study, rates *availability.Rates) error {
-	next := func() (plays []outage.Play) {
+func (o *TopologyCompare) runStudies(work *cli.Executor, studies []*outage.Study, rates *availability.Rates) error {
+	next := func() (plays []outage.StudyRun) {
 		for _, s := range studies {
 			plays = append(plays, s.Next()...)
 		}
 		return plays
 	}
 	budget := &outage.Budget{Events: uint64(o.Budget.Seconds() * eventsPerSecond)}
-	for plays := next(); len(plays) > 0; plays = outage.More(studies, rates, budget) {
-		if err := o.playRound(work, plays, true); err != nil {
+	for plays := next(); len(plays) > 0; plays = outage.ExtraRuns(studies, rates, budget) {
+		if err := o.runRound(work, plays, true); err != nil {
 			return err
 		}
 	}
-	return o.playRound(work, next(), false)
+	return o.runRound(work, next(), false)
 }
 
 // runRound executes runs in parallel. If needed is true, every shard executes all of them.
-func (o *Topologies) playRound(work *cli.Work, plays []outage.Play, needed bool) error {
+func (o *TopologyCompare) runRound(work *cli.Executor, plays []outage.StudyRun, needed bool) error {
 	var names []string
 	for _, p := range plays {
 		names = append(names, p.Command())
 	}
-	seen, err := playAll(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
-		return plays[i].Observe(work.Look)
+	seen, err := runAll(work, &o.Shards, names, needed, func(i int) (*outage.Observation, error) {
+		return plays[i].Observe(work.OnProgress)
 	})
 	if err != nil {
 		return err
 	}
 	for i, p := range plays {
-		p.Saw(seen[i])
-		if o.saw != nil {
-			if err := o.saw(names[i], seen[i]); err != nil {
+		p.Record(seen[i])
+		if o.onResult != nil {
+			if err := o.onResult(names[i], seen[i]); err != nil {
 				return err
 			}
 		}

@@ -28,16 +28,16 @@ type Whatif struct {
 	Filename, Lose, Drain, Add, Require []string
 	For                                 time.Duration // how long to run after each loss, or how long each upgrade takes
 	Output                              cli.Choice
-	Save                                cli.File
+	Save                                cli.OutputFile
 	Maintenance                         bool
 	Shards                              `text:"-"`
 }
 
 // DefaultObservationTime is how long a run continues after a loss, unless --for is given.
-const LookFor = 10 * time.Minute
+const DefaultObservationTime = 10 * time.Minute
 
 // whatifResult is the output of `ksim whatif -o json`.
-type outlook struct {
+type whatifResult struct {
 	Objects     int            `json:"objects"`
 	NotModelled []string       `json:"notModelled"`
 	Cases       []*whatif.Case `json:"cases"`
@@ -54,15 +54,15 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	if err := o.Save.Check([]cli.Input{{Files: o.Filename}}); err != nil {
 		return err
 	}
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return err
 	}
 	required, err := o.requirements()
 	if err != nil {
 		return err
 	}
-	work := cli.NewWork(s)
-	d, err := o.read()
+	work := cli.NewExecutor(s)
+	d, err := o.readDump()
 	if err != nil {
 		return err
 	}
@@ -70,23 +70,23 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.begin(s, o.Filename); err != nil {
+	if err := o.prepare(s, o.Filename); err != nil {
 		return err
 	}
-	found := outlook{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
+	found := whatifResult{Objects: d.Objects, NotModelled: slices.Clone(d.NotModelled)}
 	if left > 0 {
 		found.NotModelled = append(found.NotModelled, fmt.Sprintf("not tried, as they have less to lose: %s; --lose and "+
-			"--drain try those that you name", story.Count(left, "node")))
+			"--drain try those that you name", story.CountNoun(left, "node")))
 	}
-	found.Cases, err = o.play(work, d, events)
+	found.Cases, err = o.runEvents(work, d, events)
 	if err != nil {
 		return err
 	}
-	found.NotModelled = append(found.NotModelled, notReady(found.Cases)...)
+	found.NotModelled = append(found.NotModelled, notReadyNotes(found.Cases)...)
 	var unsaved error
 	if o.Maintenance {
 		if err := work.Each(1, "the whole plan is played", func(int) (err error) {
-			found.Plan, err = whatif.Maintain(d, found.Cases, o.For, work.Look)
+			found.Plan, err = whatif.PlanMaintenance(d, found.Cases, o.For, work.OnProgress)
 			return err
 		}); err != nil {
 			return cli.InternalError(err)
@@ -98,8 +98,8 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 			return err
 		}
 	} else {
-		t := outlookText{Whatif: o, outlook: &found, Nodes: d.Nodes(), Pods: d.Pods}
-		enlarged, err := d.With(strings.Join(o.Add, ","))
+		t := whatifReport{Whatif: o, whatifResult: &found, Nodes: d.Nodes(), Pods: d.Pods}
+		enlarged, err := d.WithAddedNodes(strings.Join(o.Add, ","))
 		if err != nil {
 			return err
 		}
@@ -111,18 +111,18 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	if unsaved != nil {
 		return unsaved
 	}
-	return demand(s, required, found.Cases)
+	return checkRequirements(s, required, found.Cases)
 }
 
 // validate checks the flags.
-func (o *Whatif) check() error {
+func (o *Whatif) validate() error {
 	// Heuristics: a node that is gone for under a minute goes unnoticed, and a step may last at most an hour.
-	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxLength - time.Hour
+	const shortestUpgrade, longestUpgrade, longest = 2 * time.Minute, 30 * time.Minute, scenario.MaxDuration - time.Hour
 	if len(o.Filename) == 0 {
 		return fmt.Errorf("-f is missing: want a file with %s", kubectlGet)
 	}
 	if o.For <= 0 || o.For > longest {
-		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.Duration(longest))
+		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.FormatDuration(longest))
 	}
 	if !o.Maintenance && o.Save.Path != "" {
 		return errors.New("--save: there is only a plan to save with --maintenance")
@@ -134,8 +134,8 @@ func (o *Whatif) check() error {
 		return errors.New("--add: no nodes are added with --maintenance")
 	}
 	if o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade) {
-		return fmt.Errorf("--for: %s, want %s to %s with --maintenance", o.For, scenario.Duration(shortestUpgrade),
-			scenario.Duration(longestUpgrade))
+		return fmt.Errorf("--for: %s, want %s to %s with --maintenance", o.For, scenario.FormatDuration(shortestUpgrade),
+			scenario.FormatDuration(longestUpgrade))
 	}
 	for _, file := range o.Filename {
 		if o.Save.Path != "" && filepath.Dir(file) != filepath.Dir(o.Save.Path) {
@@ -148,7 +148,7 @@ func (o *Whatif) check() error {
 const kubectlGet = "the output of kubectl get nodes,pods,deployments,... -A -o yaml"
 
 // readDump loads the dump of the real cluster.
-func (o *Whatif) read() (*dump.Dump, error) {
+func (o *Whatif) readDump() (*dump.Dump, error) {
 	var files []dump.File
 	for _, word := range o.Filename {
 		from, err := cli.ReadFile(word, kubectlGet)
@@ -157,7 +157,7 @@ func (o *Whatif) read() (*dump.Dump, error) {
 		}
 		files = append(files, dump.File{Name: from.Name, Data: from.Data})
 	}
-	d, err := dump.Read(files, dump.Options{Each: cli.SideBySide})
+	d, err := dump.Read(files, dump.Options{Each: cli.ParallelFor})
 	if err != nil {
 		return nil, err
 	}
@@ -169,23 +169,23 @@ func (o *Whatif) read() (*dump.Dump, error) {
 
 // events returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
 // number of nodes that are skipped.
-func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int, err error) {
+func (o *Whatif) events(d *dump.Dump) (list []whatif.Disruption, left int, err error) {
 	for _, word := range o.Lose {
-		list = append(list, whatif.Event{Set: "lose", To: word})
+		list = append(list, whatif.Disruption{Action: "lose", Target: word})
 	}
 	for _, word := range o.Drain {
 		if !strings.HasPrefix(word, "node/") {
 			return nil, 0, fmt.Errorf("--drain: %q, want node/NAME", word)
 		}
-		list = append(list, whatif.Event{Set: "drain", To: word})
+		list = append(list, whatif.Disruption{Action: "drain", Target: word})
 	}
 	for _, e := range list {
-		_, err := d.Target(e.To)
+		_, err := d.Target(e.Target)
 		if err != nil {
-			return nil, 0, fmt.Errorf("--%s: %v", e.Set, err)
+			return nil, 0, fmt.Errorf("--%s: %v", e.Action, err)
 		}
 	}
-	_, err = d.With(strings.Join(o.Add, ","))
+	_, err = d.WithAddedNodes(strings.Join(o.Add, ","))
 	if err != nil {
 		return nil, 0, fmt.Errorf("--add: %v", err)
 	}
@@ -193,35 +193,35 @@ func (o *Whatif) events(d *dump.Dump) (list []whatif.Event, left int, err error)
 	case list != nil:
 		return list, 0, nil
 	case o.Maintenance:
-		list, left = whatif.MaintenanceEvents(d)
+		list, left = whatif.MaintenanceDrains(d)
 	default:
-		list, left = whatif.Events(d)
+		list, left = whatif.Disruptions(d)
 	}
 	return list, left, nil
 }
 
 // runEvents runs a copy of the cluster for each event, and returns the results, worst first.
-func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) ([]*whatif.Case, error) {
+func (o *Whatif) runEvents(work *cli.Executor, d *dump.Dump, events []whatif.Disruption) ([]*whatif.Case, error) {
 	var runs []string // the command that reproduces each run
 	for i := range events {
-		events[i].Add = strings.Join(o.Add, ",")
+		events[i].AddNodes = strings.Join(o.Add, ",")
 		runs = append(runs, o.command(events[i], o.For))
 	}
 	measured := o.Lose
 	if measured == nil {
-		measured = whatif.Decisive(d)
+		measured = whatif.DecisiveLosses(d)
 	}
-	cases, err := playAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
-		e, play := events[i], whatif.Play
-		if e.Set == "lose" && slices.Contains(measured, e.To) {
-			play = whatif.Measure
+	cases, err := runAll(work, &o.Shards, runs, false, func(i int) (*whatif.Case, error) {
+		e, play := events[i], whatif.Simulate
+		if e.Action == "lose" && slices.Contains(measured, e.Target) {
+			play = whatif.MeasureCapacity
 		}
-		c, err := play(d, e, o.For, work.Look)
+		c, err := play(d, e, o.For, work.OnProgress)
 		if err != nil {
 			return nil, err
 		}
 		if c.Run = runs[i]; c.Capacity != nil {
-			e.Add = whatif.Added(e.Add, c.Capacity.Add)
+			e.AddNodes = whatif.FormatAdditions(e.AddNodes, c.Capacity.Add)
 			settled := time.Duration(math.Ceil(c.Capacity.Settled/60)) * time.Minute
 			c.Capacity.Run = o.command(e, max(o.For, settled))
 		}
@@ -235,20 +235,20 @@ func (o *Whatif) play(work *cli.Work, d *dump.Dump, events []whatif.Event) ([]*w
 }
 
 // command returns the command line that simulates an event and then continues for the given duration.
-func (o *Whatif) command(e whatif.Event, look time.Duration) string {
-	set := []string{e.Set + "=" + e.To}
-	if e.Add != "" {
-		set = append(set, "add="+e.Add)
+func (o *Whatif) command(e whatif.Disruption, duration time.Duration) string {
+	set := []string{e.Action + "=" + e.Target}
+	if e.AddNodes != "" {
+		set = append(set, "add="+e.AddNodes)
 	}
-	if look != LookFor {
-		set = append(set, "for="+scenario.Duration(look))
+	if duration != DefaultObservationTime {
+		set = append(set, "for="+scenario.FormatDuration(duration))
 	}
-	return runOf(o.Filename, set)
+	return formatRunCommand(o.Filename, set)
 }
 
 // notReadyNotes describes the pods that are Ready in the real cluster but not in its copy. All runs start from the same
 // copy.
-func notReady(cases []*whatif.Case) []string {
+func notReadyNotes(cases []*whatif.Case) []string {
 	if len(cases) == 0 || len(cases[0].NotReady) == 0 {
 		return nil
 	}
@@ -257,19 +257,19 @@ func notReady(cases []*whatif.Case) []string {
 		names = append(names, pod.Pod)
 	}
 	return []string{fmt.Sprintf("pods that are Ready in the real cluster (%s) do not become Ready in the copy, and so "+
-		"do not count. The first one: %s", layout.Some(names, 4), cases[0].NotReady[0].Why)}
+		"do not count. The first one: %s", layout.JoinLimited(names, 4), cases[0].NotReady[0].Why)}
 }
 
 // requirement is a condition that every case has to meet.
-type requirement = condition.Fields[whatif.Case]
+type requirement = condition.StructCondition[whatif.Case]
 
 // requirements parses the conditions of --require, and reports all their errors.
 func (o *Whatif) requirements() (all []*requirement, err error) {
 	var wrong []error
 	for _, text := range o.Require {
-		r, issues := condition.OverFields[whatif.Case](text)
+		r, issues := condition.CompileForStruct[whatif.Case](text)
 		for _, issue := range issues {
-			wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.Quoted(text), issue.Message))
+			wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.ShellQuote(text), issue.Message))
 		}
 		all = append(all, r)
 	}
@@ -281,12 +281,12 @@ func (o *Whatif) requirements() (all []*requirement, err error) {
 
 // checkRequirements reports the cases that do not meet the requirements, and returns ExitFailed if there are any. A
 // requirement on capacity applies only to cases with a capacity analysis, of which there must be at least one.
-func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error {
+func checkRequirements(s *cli.Streams, required []*requirement, cases []*whatif.Case) error {
 	met, measured := true, slices.ContainsFunc(cases, func(c *whatif.Case) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
 		for _, c := range cases {
-			value := r.Of(c)
+			value := r.Evaluate(c)
 			if value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity") {
 				if measured {
 					continue
@@ -300,7 +300,7 @@ func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error
 			}
 		}
 		if len(broken) > 0 {
-			s.Note("required, and not so with %s: %s", layout.Some(broken, 5), r)
+			s.Note("required, and not so with %s: %s", layout.JoinLimited(broken, 5), r)
 			met = false
 		}
 	}
@@ -311,27 +311,27 @@ func demand(s *cli.Streams, required []*requirement, cases []*whatif.Case) error
 }
 
 // templateFuncs holds the functions available to all report templates.
-var words = template.FuncMap{"count": story.Count, "span": span, "short": short, "node": node, "exposed": exposed,
-	"some": layout.Some, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.Quoted, "whole": layout.Whole,
-	"hit": hit, "seconds": time.Duration.Seconds, "called": (*whatif.Case).Name, "trim": strings.TrimPrefix,
-	"away": func(all []whatif.Workload) int { // counts the workloads that never fully recover
-		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.Workload) bool { return w.Recovers }))
+var templateFuncs = template.FuncMap{"count": story.CountNoun, "span": formatSeconds, "short": workloadLabel, "node": shortenNodeName, "exposed": formatExposed,
+	"some": layout.JoinLimited, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.NoBreak,
+	"hit": formatImpact, "seconds": time.Duration.Seconds, "called": (*whatif.Case).Name, "trim": strings.TrimPrefix,
+	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
+		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
 	}}
 
 // whatifReport is the data for the template whatif.txt.
-type outlookText struct {
+type whatifReport struct {
 	*Whatif
-	*outlook
+	*whatifResult
 	Nodes, Added, Pods int
-	Missing            []*reason // why pods are still missing at the end, with the affected workloads and cases
+	Missing            []*problemGroup // why pods are still missing at the end, with the affected workloads and cases
 
 	// Results of node and zone failures.
 	Losses       []*whatif.Case
 	Harmless     []string // names of the cases that affect no workload
 	Pairs        []*whatif.Case
-	Budgets      []*reason // PDBs that block drains, with the affected nodes
-	Drains, Free int       // number of drains tried, and how many of them no PDB blocked
-	Capacity     capacityText
+	Budgets      []*problemGroup // PDBs that block drains, with the affected nodes
+	Drains, Free int             // number of drains tried, and how many of them no PDB blocked
+	Capacity     capacityReport
 
 	// Results of upgrading all nodes.
 	Gone, Blocked []string // workloads that temporarily have no pod; nodes whose drain a PDB blocks
@@ -339,43 +339,43 @@ type outlookText struct {
 }
 
 // problemGroup is one cause of problems, with the names and cases that it affects.
-type reason struct {
+type problemGroup struct {
 	Key, Why     string
 	Names, Cases []string
 }
 
 // addToGroup adds a name and a case to the problemGroup with the given key, creating it if necessary.
-func note(all *[]*reason, key, why, name, of string) {
-	i := slices.IndexFunc(*all, func(r *reason) bool { return r.Key == key })
+func addToGroup(all *[]*problemGroup, key, why, name, of string) {
+	i := slices.IndexFunc(*all, func(r *problemGroup) bool { return r.Key == key })
 	if i < 0 {
-		i, *all = len(*all), append(*all, &reason{Key: key, Why: why})
+		i, *all = len(*all), append(*all, &problemGroup{Key: key, Why: why})
 	}
 	r := (*all)[i]
-	r.Names, r.Cases = including(r.Names, name), including(r.Cases, of)
+	r.Names, r.Cases = appendUnique(r.Names, name), appendUnique(r.Cases, of)
 }
 
-func including(list []string, name string) []string {
+func appendUnique(list []string, name string) []string {
 	if name == "" || slices.Contains(list, name) {
 		return list
 	}
 	return append(list, name)
 }
 
-func (t *outlookText) write(page layout.Page) error {
+func (t *whatifReport) write(page layout.Page) error {
 	if t.Plan != nil {
-		t.plan()
+		t.addPlan()
 	} else {
-		t.losses()
+		t.addLosses()
 	}
 	printable.Clean(t) // sanitize, so that a name from the dump cannot start a new line
 	return writeReport(page, "whatif", t)
 }
 
-func (t *outlookText) losses() {
+func (t *whatifReport) addLosses() {
 	only := len(t.Cases) == 1 // a single case gets a table of its own
 	for _, c := range t.Cases {
 		for _, b := range c.BlockedDrains {
-			note(&t.Budgets, b.Budget, b.Why, strings.TrimPrefix(c.Drained, "node/"), "")
+			addToGroup(&t.Budgets, b.Budget, b.Why, strings.TrimPrefix(c.Drained, "node/"), "")
 		}
 		if c.Drained != "" {
 			t.Drains++
@@ -392,13 +392,13 @@ func (t *outlookText) losses() {
 			t.Losses = append(t.Losses, c)
 		}
 	}
-	t.missing(t.Cases)
-	t.capacities()
+	t.addMissing(t.Cases)
+	t.addCapacities()
 }
 
 // formatImpact says how many workloads have no pods (if gone is set) or too few (otherwise), and for how long, as in "5
 // for ≤10:00".
-func hit(workloads []whatif.Workload, gone bool) string {
+func formatImpact(workloads []whatif.DegradedWorkload, gone bool) string {
 	var lengths []float64
 	for _, w := range workloads {
 		if gone == (w.Down > 0) {
@@ -408,31 +408,31 @@ func hit(workloads []whatif.Workload, gone bool) string {
 	if lengths == nil {
 		return "-"
 	}
-	longest := scenario.Clock(time.Duration(slices.Max(lengths)) * time.Second)
+	longest := scenario.FormatClock(time.Duration(slices.Max(lengths)) * time.Second)
 	if len(lengths) > 1 {
 		longest = "≤" + longest
 	}
 	return fmt.Sprintf("%d for %s", len(lengths), longest)
 }
 
-var digits = regexp.MustCompile(`\d+`)
+var digitsPattern = regexp.MustCompile(`\d+`)
 
 // addMissing records why pods were not rescheduled, worst case first, using the reason of each workload's first pod.
 // Reasons that differ only in their numbers are merged.
-func (t *outlookText) missing(cases []*whatif.Case) {
+func (t *whatifReport) addMissing(cases []*whatif.Case) {
 	for _, c := range cases {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
 				why, _, _ := strings.Cut(w.NotRescheduled[0].Why, " no new claims")
 				why, _, _ = strings.Cut(why, " preemption:")
-				note(&t.Missing, digits.ReplaceAllString(why, ""), why, short(w.Name), c.Name())
+				addToGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, workloadLabel(w.Name), c.Name())
 			}
 		}
 	}
 }
 
 // addPlan summarizes the effects of upgrading all nodes.
-func (t *outlookText) plan() {
+func (t *whatifReport) addPlan() {
 	for i, s := range t.Plan.Stages {
 		if len(s.Budgets) > 0 {
 			t.Blocked = append(t.Blocked, s.Node)
@@ -442,23 +442,23 @@ func (t *outlookText) plan() {
 	}
 	for _, w := range t.Plan.Workloads {
 		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") { // bare pods are never replaced, so they are listed as missing instead
-			t.Gone = append(t.Gone, short(w.Name)+" ("+span(w.Down)+")")
+			t.Gone = append(t.Gone, workloadLabel(w.Name)+" ("+formatSeconds(w.Down)+")")
 		}
 	}
-	t.missing([]*whatif.Case{{Workloads: t.Plan.Workloads}})
+	t.addMissing([]*whatif.Case{{Workloads: t.Plan.Workloads}})
 }
 
 // formatExposed lists the workloads that have no spare replica during a stage, and for how long.
-func exposed(s whatif.Stage) string {
+func formatExposed(s whatif.Stage) string {
 	var all []string
 	for _, e := range s.Exposed {
-		all = append(all, layout.Whole(short(e.Workload)+" for "+span(e.To-e.From)))
+		all = append(all, layout.NoBreak(workloadLabel(e.Workload)+" for "+formatSeconds(e.To-e.From)))
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
 }
 
 // workloadLabel returns a workload's name without its kind. A bare pod keeps the kind.
-func short(name string) string {
+func workloadLabel(name string) string {
 	if pod, bare := strings.CutPrefix(name, "pod/"); bare {
 		return "pod " + pod
 	}
@@ -466,7 +466,7 @@ func short(name string) string {
 }
 
 // shortenNodeName shortens a long node name by dropping its domain and, if necessary, its middle.
-func node(name string) string {
+func shortenNodeName(name string) string {
 	const most = 26
 	if len(name) > most {
 		name, _, _ = strings.Cut(name, ".")
@@ -478,9 +478,9 @@ func node(name string) string {
 }
 
 // formatSeconds formats a duration in seconds, as in "5 min 52 s".
-func span(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	if seconds == 0 {
 		return "at once"
 	}
-	return story.Span(time.Duration(seconds * float64(time.Second)))
+	return story.FormatDuration(time.Duration(seconds * float64(time.Second)))
 }

@@ -38,23 +38,23 @@ type whyLink struct {
 
 // Do runs the scenario args[0] and explains what happened to the object args[1].
 func (o *Why) Do(s *cli.Streams, args []string) error {
-	work := cli.NewWork(s)
+	work := cli.NewExecutor(s)
 	loaded, err := o.LoadPart(args[0])
 	if err != nil {
 		return err
 	}
 	in := loaded[0]
-	s.WarnOfSettings(in.Scenario)
+	s.WarnAboutSettings(in.Scenario)
 	at := story.Never
-	if o.At != nil || in.Moment.Timed {
+	if o.At != nil || in.Moment.HasTime {
 		at = ptr.Deref(o.At, in.Moment.At)
 	}
 	in.Moment.At = 0 // Run to the end, because later events may help to explain it.
-	runs, err := work.Play([]cli.Input{in}, runner.Options{Quiet: true, AllEvents: true})
+	runs, err := work.RunAll([]cli.Input{in}, runner.Options{OmitEvents: true, AllEvents: true})
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckBegan(runs...); err != nil {
+	if err := in.CheckStarted(runs...); err != nil {
 		return err
 	}
 	run := runs[0]
@@ -63,14 +63,14 @@ func (o *Why) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	if o.Output == "json" {
-		return cli.WriteJSON(s.Out, whyDocument{Scenario: run.Name, Seed: run.Seed, Object: a.Object, Waits: a.Waits,
-			Chain: whyLinks(run, a.Links), Before: whyLinks(run, a.Before)})
+		return cli.WriteJSON(s.Out, whyDocument{Scenario: run.Name, Seed: run.Seed, Object: a.Object, Waits: a.WaitingFor,
+			Chain: whyLinks(run, a.Links), Before: whyLinks(run, a.FailureLinks)})
 	}
 	a.Write(s.Out, run, s.Style(o.Color))
 	return nil
 }
 
-func whyLinks(run *story.Run, links []story.Link) []whyLink {
+func whyLinks(run *story.RunRecord, links []story.CauseLink) []whyLink {
 	chain := []whyLink{}
 	for _, l := range links {
 		e := l.Event

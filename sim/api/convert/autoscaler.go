@@ -23,9 +23,9 @@ const (
 )
 
 // behavior is the JSON content of the behavior annotation. It mirrors upstream's internal type, which has no JSON tags.
-type behavior struct{ ScaleUp, ScaleDown *rules }
+type behavior struct{ ScaleUp, ScaleDown *scalingRules }
 
-type rules struct {
+type scalingRules struct {
 	StabilizationWindowSeconds *int32
 	SelectPolicy               *string
 	Policies                   []struct {
@@ -37,7 +37,7 @@ type rules struct {
 
 // metricValue describes one value field of a metric: its name in older versions, its name in v2 and the matching target
 // type.
-type metricValue struct{ old, name, kind string }
+type metricValue struct{ legacyName, name, targetType string }
 
 // valuesOf returns the value fields of a metric source. The first field that is set determines the target type.
 func valuesOf(source, side string) []metricValue {
@@ -47,7 +47,7 @@ func valuesOf(source, side string) []metricValue {
 	case "pods":
 		return []metricValue{average}
 	case "object":
-		average.old = "averageValue"
+		average.legacyName = "averageValue"
 		return []metricValue{average, whole}
 	case "external":
 		return []metricValue{whole, average}
@@ -57,7 +57,7 @@ func valuesOf(source, side string) []metricValue {
 
 // eachSource calls do for the source of each metric in list, passing the legacy name of the source's selector field.
 func eachSource(list any, do func(m map[string]any, source, selector string)) {
-	each(list, func(metric map[string]any) {
+	forEachMap(list, func(metric map[string]any) {
 		for _, source := range [...]string{"resource", "containerResource", "pods", "object", "external"} {
 			if m, ok := metric[source].(map[string]any); ok {
 				do(m, source, cmp.Or(map[string]string{"external": "metricSelector"}[source], "selector"))
@@ -67,55 +67,55 @@ func eachSource(list any, do func(m map[string]any, source, selector string)) {
 }
 
 // metricsToV2 converts metrics from the v2beta1 format to v2.
-func metricsUp(list any, side string) {
+func metricsToV2(list any, side string) {
 	eachSource(list, func(m map[string]any, source, selector string) {
 		if source == "object" {
-			move(m, "target", "describedObject")
+			renameKey(m, "target", "describedObject")
 		}
 		if m["metricName"] != nil {
-			transfer(m, "metricName", mapAt(m, "metric"), "name")
-			transfer(m, selector, mapAt(m, "metric"), "selector")
+			transfer(m, "metricName", ensureMap(m, "metric"), "name")
+			transfer(m, selector, ensureMap(m, "metric"), "selector")
 		}
 		for _, v := range valuesOf(source, side) {
-			if m[v.old] == nil {
+			if m[v.legacyName] == nil {
 				continue
 			}
-			transfer(m, v.old, mapAt(m, side), v.name)
+			transfer(m, v.legacyName, ensureMap(m, side), v.name)
 			if side == target {
-				setDefault(mapAt(m, side), "type", v.kind)
+				setDefault(ensureMap(m, side), "type", v.targetType)
 			}
 		}
 	})
 }
 
 // metricsToV2beta1 converts metrics from the v2 format to v2beta1.
-func metricsDown(list any, side string) {
+func metricsToV2beta1(list any, side string) {
 	eachSource(list, func(m map[string]any, source, selector string) {
-		values, metric := at(m, side), at(m, "metric")
+		values, metric := nestedMap(m, side), nestedMap(m, "metric")
 		delete(m, side)
 		delete(m, "metric")
-		move(m, "describedObject", "target")
+		renameKey(m, "describedObject", "target")
 		transfer(metric, "name", m, "metricName")
 		transfer(metric, "selector", m, selector)
 		for _, v := range valuesOf(source, side) {
-			transfer(values, v.name, m, v.old)
+			transfer(values, v.name, m, v.legacyName)
 		}
 	})
 }
 
 // cpuUtilization returns the CPU utilization percentage of a v2beta1 metric, or nil for any other metric.
-func utilization(metric any, side string) any {
+func cpuUtilization(metric any, side string) any {
 	m, _ := metric.(map[string]any)
-	if resource := at(m, "resource"); m["type"] == "Resource" && resource["name"] == "cpu" {
+	if resource := nestedMap(m, "resource"); m["type"] == "Resource" && resource["name"] == "cpu" {
 		return resource[side+"AverageUtilization"]
 	}
 	return nil
 }
 
-func autoscalerUp(apiVersion string, raw map[string]any) {
-	spec, status := at(raw, "spec"), at(raw, "status")
+func hpaToStorage(apiVersion string, raw map[string]any) {
+	spec, status := nestedMap(raw, "spec"), nestedMap(raw, "status")
 	if rules, ok := takeAnnotation(raw, "behavior").(map[string]any); ok && spec != nil {
-		spec["behavior"] = withSmallKeys(rules)
+		spec["behavior"] = lowerCamelKeys(rules)
 	}
 	if apiVersion == "autoscaling/v1" {
 		cpu := func(from map[string]any, side string) []any {
@@ -135,14 +135,14 @@ func autoscalerUp(apiVersion string, raw map[string]any) {
 		conditions, _ := takeAnnotation(raw, "conditions").([]any)
 		setList(raw, "status", "conditions", conditions)
 	}
-	metricsUp(at(raw, "spec")["metrics"], target)
-	metricsUp(at(raw, "status")["currentMetrics"], current)
+	metricsToV2(nestedMap(raw, "spec")["metrics"], target)
+	metricsToV2(nestedMap(raw, "status")["currentMetrics"], current)
 }
 
-func autoscalerDown(apiVersion string, raw map[string]any) {
-	spec, status := at(raw, "spec"), at(raw, "status")
-	metricsDown(spec["metrics"], target)
-	metricsDown(status["currentMetrics"], current)
+func hpaFromStorage(apiVersion string, raw map[string]any) {
+	spec, status := nestedMap(raw, "spec"), nestedMap(raw, "status")
+	metricsToV2beta1(spec["metrics"], target)
+	metricsToV2beta1(status["currentMetrics"], current)
 	annotate(raw, "behavior", spec["behavior"], &behavior{})
 	delete(spec, "behavior")
 	if apiVersion != "autoscaling/v1" {
@@ -150,14 +150,14 @@ func autoscalerDown(apiVersion string, raw map[string]any) {
 	}
 	wanted, _ := spec["metrics"].([]any)
 	others := slices.DeleteFunc(wanted, func(metric any) bool {
-		percent := utilization(metric, target)
+		percent := cpuUtilization(metric, target)
 		if percent != nil {
 			setDefault(spec, "targetCPUUtilizationPercentage", percent)
 		}
 		return percent != nil
 	})
-	each(status["currentMetrics"], func(metric map[string]any) {
-		if percent := utilization(metric, current); percent != nil {
+	forEachMap(status["currentMetrics"], func(metric map[string]any) {
+		if percent := cpuUtilization(metric, current); percent != nil {
 			status["currentCPUUtilizationPercentage"] = percent
 		}
 	})
@@ -171,7 +171,7 @@ func autoscalerDown(apiVersion string, raw map[string]any) {
 
 func setList(raw map[string]any, part, key string, list []any) {
 	if len(list) > 0 {
-		mapAt(raw, part)[key] = list
+		ensureMap(raw, part)[key] = list
 	}
 }
 
@@ -186,16 +186,16 @@ func annotate(raw map[string]any, name string, value, as any) {
 	if json.Unmarshal(text, as) == nil {
 		text, _ = json.Marshal(as)
 	}
-	mapAt(mapAt(raw, "metadata"), "annotations")[annotationPrefix+name] = string(text)
+	ensureMap(ensureMap(raw, "metadata"), "annotations")[annotationPrefix+name] = string(text)
 }
 
 // takeAnnotation removes an annotation and returns its parsed value. Like upstream, it ignores invalid JSON.
 func takeAnnotation(raw map[string]any, name string) (value any) {
-	annotations := at(at(raw, "metadata"), "annotations")
+	annotations := nestedMap(nestedMap(raw, "metadata"), "annotations")
 	text, has := annotations[annotationPrefix+name].(string)
 	delete(annotations, annotationPrefix+name)
 	if has && len(annotations) == 0 {
-		delete(at(raw, "metadata"), "annotations")
+		delete(nestedMap(raw, "metadata"), "annotations")
 	}
 	if kjson.UnmarshalCaseSensitivePreserveInts([]byte(text), &value) != nil {
 		return nil
@@ -204,17 +204,17 @@ func takeAnnotation(raw map[string]any, name string) (value any) {
 }
 
 // lowerCamelKeys recursively lowercases the first letter of each map key and drops null entries.
-func withSmallKeys(value any) any {
+func lowerCamelKeys(value any) any {
 	switch v := value.(type) {
 	case []any:
 		for i := range v {
-			v[i] = withSmallKeys(v[i])
+			v[i] = lowerCamelKeys(v[i])
 		}
 	case map[string]any:
 		renamed := map[string]any{}
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			if key != "" && v[key] != nil {
-				renamed[strings.ToLower(key[:1])+key[1:]] = withSmallKeys(v[key])
+				renamed[strings.ToLower(key[:1])+key[1:]] = lowerCamelKeys(v[key])
 			}
 		}
 		return renamed

@@ -10,65 +10,65 @@ import (
 // out: fields that the server set only in the older version, such as a DaemonSet's templateGeneration.
 
 // FromStorage is the inverse of ToStorage. It converts raw in place to the field layout of an older API version.
-func Unshape(apiVersion, kind string, raw map[string]any) {
-	spec := at(raw, "spec")
+func FromStorage(apiVersion, kind string, raw map[string]any) {
+	spec := nestedMap(raw, "spec")
 	switch {
 	case apiVersion == "policy/v1beta1" && kind == "PodDisruptionBudget":
-		if reflect.DeepEqual(spec["selector"], selectsNothing()) {
+		if reflect.DeepEqual(spec["selector"], matchNoneSelector()) {
 			spec["selector"] = map[string]any{}
 		}
-	case !Reshapes(apiVersion, kind):
+	case !NeedsConversion(apiVersion, kind):
 	case kind == "Ingress":
-		eachBackend(spec, backendDown)
-		move(spec, "defaultBackend", "backend")
+		eachBackend(spec, backendFromStorage)
+		renameKey(spec, "defaultBackend", "backend")
 	case kind == "HorizontalPodAutoscaler":
-		autoscalerDown(apiVersion, raw)
+		hpaFromStorage(apiVersion, raw)
 	case kind == "EndpointSlice":
-		each(raw["endpoints"], endpointDown)
+		forEachMap(raw["endpoints"], endpointFromStorage)
 	case kind == "CustomResourceDefinition":
-		definitionDown(spec)
+		crdFromStorage(spec)
 	default:
-		in, names := renamed(kind, raw)
+		in, names := renamedFields(kind, raw)
 		for _, pair := range names {
-			move(in, pair[1], pair[0])
+			renameKey(in, pair[1], pair[0])
 		}
 	}
 }
 
-func backendDown(b map[string]any) {
-	service := at(b, "service")
+func backendFromStorage(b map[string]any) {
+	service := nestedMap(b, "service")
 	delete(b, "service")
 	transfer(service, "name", b, "serviceName")
-	transfer(at(service, "port"), "number", b, "servicePort")
-	transfer(at(service, "port"), "name", b, "servicePort")
+	transfer(nestedMap(service, "port"), "number", b, "servicePort")
+	transfer(nestedMap(service, "port"), "name", b, "servicePort")
 }
 
-func endpointDown(e map[string]any) {
-	move(e, "deprecatedTopology", "topology")
+func endpointFromStorage(e map[string]any) {
+	renameKey(e, "deprecatedTopology", "topology")
 	if e["zone"] != nil {
-		transfer(e, "zone", mapAt(e, "topology"), "topology.kubernetes.io/zone")
+		transfer(e, "zone", ensureMap(e, "topology"), "topology.kubernetes.io/zone")
 	}
 	if node := e["nodeName"]; node != nil {
-		setDefault(mapAt(e, "topology"), "kubernetes.io/hostname", node)
+		setDefault(ensureMap(e, "topology"), "kubernetes.io/hostname", node)
 	}
 }
 
 // crdFromStorage converts a CRD spec to v1beta1, moving the settings shared by all versions to the top level.
-func definitionDown(spec map[string]any) {
+func crdFromStorage(spec map[string]any) {
 	var versions []map[string]any
-	each(spec["versions"], func(v map[string]any) { versions = append(versions, v) })
+	forEachMap(spec["versions"], func(v map[string]any) { versions = append(versions, v) })
 	if len(versions) == 0 {
 		return
 	}
 	const preserves = "x-kubernetes-preserve-unknown-fields"
 	prunes := slices.ContainsFunc(versions, func(v map[string]any) bool {
-		return at(at(v, "schema"), "openAPIV3Schema")[preserves] != true
+		return nestedMap(nestedMap(v, "schema"), "openAPIV3Schema")[preserves] != true
 	})
 	spec["version"], spec["preserveUnknownFields"] = versions[0]["name"], !prunes
 	for _, v := range versions {
-		each(v["additionalPrinterColumns"], func(column map[string]any) { move(column, "jsonPath", "JSONPath") })
+		forEachMap(v["additionalPrinterColumns"], func(column map[string]any) { renameKey(column, "jsonPath", "JSONPath") })
 		if !prunes {
-			top := maps.Clone(at(at(v, "schema"), "openAPIV3Schema"))
+			top := maps.Clone(nestedMap(nestedMap(v, "schema"), "openAPIV3Schema"))
 			delete(top, preserves)
 			v["schema"] = map[string]any{"openAPIV3Schema": top}
 		}
@@ -81,5 +81,5 @@ func definitionDown(spec map[string]any) {
 			}
 		}
 	}
-	move(spec, "schema", "validation")
+	renameKey(spec, "schema", "validation")
 }

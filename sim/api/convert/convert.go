@@ -4,7 +4,7 @@ package convert
 // location or meaning differs between versions.
 
 // NeedsConversion reports whether an API version of a kind has a different field layout than the storage version.
-func Reshapes(apiVersion, kind string) bool {
+func NeedsConversion(apiVersion, kind string) bool {
 	switch kind {
 	case "Ingress":
 		return apiVersion != "networking.k8s.io/v1"
@@ -25,45 +25,45 @@ func Reshapes(apiVersion, kind string) bool {
 }
 
 // ToStorage converts raw in place from an older API version to the field layout of the storage version.
-func Shape(apiVersion, kind string, raw map[string]any) {
+func ToStorage(apiVersion, kind string, raw map[string]any) {
 	spec, _ := raw["spec"].(map[string]any)
 	switch {
 	case apiVersion == "extensions/v1beta1" && kind == "DaemonSet":
 		delete(spec, "templateGeneration")
-	case !Reshapes(apiVersion, kind):
+	case !NeedsConversion(apiVersion, kind):
 	case kind == "Ingress":
-		move(spec, "backend", "defaultBackend")
-		eachBackend(spec, backend)
+		renameKey(spec, "backend", "defaultBackend")
+		eachBackend(spec, backendToStorage)
 	case kind == "HorizontalPodAutoscaler":
-		autoscalerUp(apiVersion, raw)
+		hpaToStorage(apiVersion, raw)
 	case kind == "EndpointSlice":
-		endpointSlice(raw)
+		endpointSliceToStorage(raw)
 	case kind == "CustomResourceDefinition":
-		definition(spec)
+		crdToStorage(spec)
 	default:
-		in, names := renamed(kind, raw)
+		in, names := renamedFields(kind, raw)
 		for _, pair := range names {
-			move(in, pair[0], pair[1])
+			renameKey(in, pair[0], pair[1])
 		}
 	}
 }
 
 // renamedFields handles kinds whose versions differ only in field names. It returns the map that holds those fields,
 // and pairs of each field's name in the other version and in the storage version.
-func renamed(kind string, raw map[string]any) (map[string]any, [][2]string) {
+func renamedFields(kind string, raw map[string]any) (map[string]any, [][2]string) {
 	switch kind {
 	case "Event":
 		return raw, [][2]string{{"regarding", "involvedObject"}, {"note", "message"}, {"deprecatedSource", "source"},
 			{"deprecatedFirstTimestamp", "firstTimestamp"}, {"deprecatedLastTimestamp", "lastTimestamp"},
 			{"deprecatedCount", "count"}, {"reportingController", "reportingComponent"}}
 	case "PriorityLevelConfiguration":
-		return at(at(raw, "spec"), "limited"), [][2]string{{"assuredConcurrencyShares", "nominalConcurrencyShares"}}
+		return nestedMap(nestedMap(raw, "spec"), "limited"), [][2]string{{"assuredConcurrencyShares", "nominalConcurrencyShares"}}
 	}
-	return at(raw, "spec"), [][2]string{{"group", "groups"}}
+	return nestedMap(raw, "spec"), [][2]string{{"group", "groups"}}
 }
 
 // nestedMap returns the map stored under key, or nil.
-func at(m map[string]any, key string) map[string]any {
+func nestedMap(m map[string]any, key string) map[string]any {
 	inner, _ := m[key].(map[string]any)
 	return inner
 }
@@ -77,7 +77,7 @@ func transfer(from map[string]any, key string, to map[string]any, name string) {
 }
 
 // renameKey renames a map key, unless the old key is missing or the new one already exists.
-func move(m map[string]any, from, to string) {
+func renameKey(m map[string]any, from, to string) {
 	value, there := m[from]
 	if _, taken := m[to]; there && !taken {
 		m[to] = value
@@ -86,7 +86,7 @@ func move(m map[string]any, from, to string) {
 }
 
 // forEachMap calls do for every map in list.
-func each(list any, do func(map[string]any)) {
+func forEachMap(list any, do func(map[string]any)) {
 	items, _ := list.([]any)
 	for _, item := range items {
 		if m, ok := item.(map[string]any); ok {
@@ -97,19 +97,19 @@ func each(list any, do func(map[string]any)) {
 
 // eachBackend calls do for every backend of an Ingress (pkg/apis/networking/v1beta1/conversion.go).
 func eachBackend(spec map[string]any, do func(map[string]any)) {
-	if b := at(spec, "defaultBackend"); b != nil {
+	if b := nestedMap(spec, "defaultBackend"); b != nil {
 		do(b)
 	}
-	each(spec["rules"], func(rule map[string]any) {
-		each(at(rule, "http")["paths"], func(path map[string]any) {
-			if b := at(path, "backend"); b != nil {
+	forEachMap(spec["rules"], func(rule map[string]any) {
+		forEachMap(nestedMap(rule, "http")["paths"], func(path map[string]any) {
+			if b := nestedMap(path, "backend"); b != nil {
 				do(b)
 			}
 		})
 	})
 }
 
-func backend(b map[string]any) {
+func backendToStorage(b map[string]any) {
 	name, named := b["serviceName"]
 	port, ported := b["servicePort"]
 	if !named && !ported {
@@ -129,8 +129,8 @@ func backend(b map[string]any) {
 }
 
 // endpointSliceToStorage converts a v1beta1 EndpointSlice to v1 (pkg/apis/discovery/v1beta1/conversion.go).
-func endpointSlice(raw map[string]any) {
-	each(raw["endpoints"], func(e map[string]any) {
+func endpointSliceToStorage(raw map[string]any) {
+	forEachMap(raw["endpoints"], func(e map[string]any) {
 		topology, _ := e["topology"].(map[string]any)
 		if zone, ok := topology["topology.kubernetes.io/zone"]; ok {
 			e["zone"] = zone
@@ -152,7 +152,7 @@ func endpointSlice(raw map[string]any) {
 // crdToStorage converts a v1beta1 CRD spec to v1 (apiextensions-apiserver
 // pkg/apis/apiextensions/v1beta1/conversion.go). v1beta1 has top-level settings that v1 repeats for each version, and
 // it prunes unknown fields only if asked to.
-func definition(spec map[string]any) {
+func crdToStorage(spec map[string]any) {
 	if spec == nil {
 		return
 	}
@@ -169,17 +169,17 @@ func definition(spec map[string]any) {
 	}
 	validation, _ := spec["validation"].(map[string]any)
 	prunes := spec["preserveUnknownFields"] == false
-	each(versions, func(v map[string]any) {
-		share(spec, v, "subresources")
-		share(spec, v, "additionalPrinterColumns")
+	forEachMap(versions, func(v map[string]any) {
+		inheritField(spec, v, "subresources")
+		inheritField(spec, v, "additionalPrinterColumns")
 		if _, own := v["schema"]; !own {
 			v["schema"] = map[string]any{"openAPIV3Schema": validation["openAPIV3Schema"]}
 		}
-		each(v["additionalPrinterColumns"], func(column map[string]any) { move(column, "JSONPath", "jsonPath") })
+		forEachMap(v["additionalPrinterColumns"], func(column map[string]any) { renameKey(column, "JSONPath", "jsonPath") })
 		schema, _ := v["schema"].(map[string]any)
 		top, _ := schema["openAPIV3Schema"].(map[string]any)
 		if !prunes {
-			top = preserving(top)
+			top = withUnknownFieldsPreserved(top)
 			schema["openAPIV3Schema"] = top
 		}
 	})
@@ -188,14 +188,14 @@ func definition(spec map[string]any) {
 	}
 }
 
-func share(spec, version map[string]any, key string) {
+func inheritField(spec, version map[string]any, key string) {
 	if value, ok := spec[key]; ok && version[key] == nil {
 		version[key] = value
 	}
 }
 
 // withUnknownFieldsPreserved returns a copy of schema that keeps unknown fields.
-func preserving(schema map[string]any) map[string]any {
+func withUnknownFieldsPreserved(schema map[string]any) map[string]any {
 	kept := map[string]any{"type": "object"}
 	for key, value := range schema { // any order: entries are copied into another map
 		kept[key] = value

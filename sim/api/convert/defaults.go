@@ -9,10 +9,10 @@ import "math"
 
 // matchNoneLabel is the label required by a selector that must match no pods (pkg/apis/policy/types.go
 // PDBV1beta1Label).
-const emptySelects = "pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match"
+const matchNoneLabel = "pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match"
 
-func selectsNothing() map[string]any {
-	return map[string]any{"matchExpressions": []any{map[string]any{"key": emptySelects, "operator": "Exists"}}}
+func matchNoneSelector() map[string]any {
+	return map[string]any{"matchExpressions": []any{map[string]any{"key": matchNoneLabel, "operator": "Exists"}}}
 }
 
 // Defaults fills in omitted fields whose default in an older API version differs from that of the storage version.
@@ -21,15 +21,15 @@ func Defaults(apiVersion, kind string, raw map[string]any) {
 	switch apiVersion {
 	case "extensions/v1beta1", "apps/v1beta1":
 		if spec != nil {
-			fromTemplate(raw, spec)
-			workload(apiVersion, kind, spec)
+			defaultFromTemplate(raw, spec)
+			defaultWorkload(apiVersion, kind, spec)
 		}
 	case "policy/v1beta1":
 		if s, ok := spec["selector"].(map[string]any); ok && kind == "PodDisruptionBudget" && isEmpty(s) {
-			spec["selector"] = selectsNothing()
+			spec["selector"] = matchNoneSelector()
 		}
 	case "admissionregistration.k8s.io/v1beta1":
-		each(raw["webhooks"], func(w map[string]any) {
+		forEachMap(raw["webhooks"], func(w map[string]any) {
 			setDefault(w, "failurePolicy", "Ignore")
 			setDefault(w, "matchPolicy", "Exact")
 			setDefault(w, "sideEffects", "Unknown")
@@ -57,7 +57,7 @@ func isEmpty(selector map[string]any) bool {
 }
 
 // defaultFromTemplate defaults a workload's labels and selector to the labels of its pod template.
-func fromTemplate(raw, spec map[string]any) {
+func defaultFromTemplate(raw, spec map[string]any) {
 	template, _ := spec["template"].(map[string]any)
 	meta, _ := template["metadata"].(map[string]any)
 	labels, _ := meta["labels"].(map[string]any)
@@ -73,7 +73,7 @@ func fromTemplate(raw, spec map[string]any) {
 }
 
 // defaultWorkload sets the default update strategy and limits of a workload. math.MaxInt32 means no limit.
-func workload(apiVersion, kind string, spec map[string]any) {
+func defaultWorkload(apiVersion, kind string, spec map[string]any) {
 	switch kind {
 	case "Deployment":
 		if apiVersion == "apps/v1beta1" {
@@ -82,19 +82,19 @@ func workload(apiVersion, kind string, spec map[string]any) {
 		}
 		setDefault(spec, "revisionHistoryLimit", math.MaxInt32)
 		setDefault(spec, "progressDeadlineSeconds", math.MaxInt32)
-		strategy := mapAt(spec, "strategy")
+		strategy := ensureMap(spec, "strategy")
 		if t := strategy["type"]; t == nil || t == "RollingUpdate" {
-			rolling := mapAt(strategy, "rollingUpdate")
+			rolling := ensureMap(strategy, "rollingUpdate")
 			setDefault(rolling, "maxUnavailable", 1)
 			setDefault(rolling, "maxSurge", 1)
 		}
 	case "DaemonSet", "StatefulSet":
-		setDefault(mapAt(spec, "updateStrategy"), "type", "OnDelete")
+		setDefault(ensureMap(spec, "updateStrategy"), "type", "OnDelete")
 	}
 }
 
 // ensureMap returns the map stored under key, creating it if necessary.
-func mapAt(m map[string]any, key string) map[string]any {
+func ensureMap(m map[string]any, key string) map[string]any {
 	inner, ok := m[key].(map[string]any)
 	if !ok {
 		inner = map[string]any{}

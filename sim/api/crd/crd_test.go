@@ -10,20 +10,20 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func schemaOf(t require.TestingT, text string) *Schema {
+func parseSchema(t require.TestingT, text string) *Schema {
 	s := &Schema{}
 	require.NoError(t, yaml.UnmarshalStrict([]byte(text), s))
 	return s
 }
 
-func valueOf(t require.TestingT, text string) any {
+func parseValue(t require.TestingT, text string) any {
 	var v any
 	require.NoError(t, yaml.Unmarshal([]byte(text), &v))
 	return v
 }
 
-func TestASchemaSaysWhatIsWrongInTheWordsOfTheServer(t *testing.T) {
-	s := schemaOf(t, `
+func TestSchemaErrorsMatchAPIServer(t *testing.T) {
+	s := parseSchema(t, `
 type: object
 required: [a]
 properties:
@@ -51,7 +51,7 @@ properties:
 		"{a: 1, e: {k: x}}": `e.k: Invalid value: "x": e.k in body must be of type number: "string"`,
 		"{a: 1, f: w}":      `f: Unsupported value: "w": supported values: "p", "z"`,
 	} {
-		errs := s.Validate(valueOf(t, text), nil)
+		errs := s.Validate(parseValue(t, text), nil)
 		said := ""
 		if len(errs) > 0 {
 			said = errs[0].Error()
@@ -60,8 +60,8 @@ properties:
 	}
 }
 
-func TestWhatASchemaDoesNotHaveIsTakenOffAndItsDefaultsAreFilledIn(t *testing.T) {
-	s := schemaOf(t, `
+func TestSchemaPrunesAndDefaults(t *testing.T) {
+	s := parseSchema(t, `
 type: object
 properties:
   spec:
@@ -72,23 +72,23 @@ properties:
       free: {type: object, x-kubernetes-preserve-unknown-fields: true}
       list: {type: array, items: {type: object, properties: {k: {type: string, default: x}}}}
       labels: {type: object, additionalProperties: {type: string}}`)
-	value := valueOf(t, `
+	value := parseValue(t, `
 apiVersion: a/v1
 kind: K
 metadata: {name: one}
 other: 1
 spec: {sizee: 3, free: {any: [1]}, list: [{m: 1}, {k: z}], labels: {a: b}}`)
 	assert.Equal(t, []string{"other", "spec.list[0].m", "spec.sizee"}, s.Prune(value, true, ""))
-	s.Fill(value)
+	s.ApplyDefaults(value)
 	text, err := json.Marshal(value.(map[string]any)["spec"])
 	require.NoError(t, err)
 	assert.Equal(t, `{"free":{"any":[1]},"labels":{"a":"b"},"list":[{"k":"x"},{"k":"z"}],"size":2}`, string(text))
-	empty := valueOf(t, "{kind: K}")
-	s.Fill(empty)
+	empty := parseValue(t, "{kind: K}")
+	s.ApplyDefaults(empty)
 	assert.Equal(t, map[string]any{"kind": "K", "spec": map[string]any{"size": float64(1)}}, empty)
 }
 
-func TestClientsTakeTheNewestStableVersion(t *testing.T) {
+func TestNewestStableVersionIsPreferred(t *testing.T) {
 	served := func(names ...string) *Definition {
 		d := &Definition{}
 		for _, name := range names {
@@ -96,27 +96,27 @@ func TestClientsTakeTheNewestStableVersion(t *testing.T) {
 		}
 		return d
 	}
-	assert.Equal(t, "v2", served("v1", "v2", "v3beta1", "v10alpha1", "foo").Preferred().Name)
-	assert.Equal(t, "v1beta2", served("v1alpha9", "v1beta1", "v1beta2", "foo").Preferred().Name)
-	assert.Equal(t, "bar", served("foo", "bar").Preferred().Name)
-	assert.Nil(t, served().Preferred())
+	assert.Equal(t, "v2", served("v1", "v2", "v3beta1", "v10alpha1", "foo").PreferredVersion().Name)
+	assert.Equal(t, "v1beta2", served("v1alpha9", "v1beta1", "v1beta2", "foo").PreferredVersion().Name)
+	assert.Equal(t, "bar", served("foo", "bar").PreferredVersion().Name)
+	assert.Nil(t, served().PreferredVersion())
 }
 
 func TestNoValueMakesASchemaPanic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.SampledFrom([]string{"null", "1", "[1, {a: {}}]", "{a: {b: [null]}}", "{metadata: 3}", "x", "1e30"})
-		s := schemaOf(t, rapid.SampledFrom([]string{"type: object", "type: array", "{type: object, properties: {a: {}}}",
+		s := parseSchema(t, rapid.SampledFrom([]string{"type: object", "type: array", "{type: object, properties: {a: {}}}",
 			"{type: integer, minimum: 1}", "{type: array, items: {type: object, properties: {a: {default: [1]}}}}"}).
 			Draw(t, "schema"))
-		value := valueOf(t, text.Draw(t, "value"))
-		s.Fill(value)
+		value := parseValue(t, text.Draw(t, "value"))
+		s.ApplyDefaults(value)
 		s.Prune(value, true, "")
 		_ = s.Validate(value, nil)
 	})
 }
 
-func TestColumnsLeadToWhatTheyName(t *testing.T) {
-	object := valueOf(t, `
+func TestLookupEvaluatesJSONPath(t *testing.T) {
+	object := parseValue(t, `
 spec: {size: 3, "a.b": c}
 status: {conditions: [{type: Synced, status: "False"}, {type: Ready, status: "True"}], list: [1, 2]}`)
 	for path, want := range map[string][]any{ // any order: each case is checked independently

@@ -123,13 +123,13 @@ type Condition struct {
 }
 
 // IsDefinition reports whether u is a CustomResourceDefinition.
-func Is(u *unstructured.Unstructured) bool {
+func IsDefinition(u *unstructured.Unstructured) bool {
 	return u.GetKind() == "CustomResourceDefinition" && strings.HasPrefix(u.GetAPIVersion(), "apiextensions.k8s.io/")
 }
 
 // Parse decodes a CustomResourceDefinition. It returns unknown fields in unknown, and an error if a value has the wrong
 // type.
-func Read(u *unstructured.Unstructured) (d *Definition, unknown []error, err error) {
+func Parse(u *unstructured.Unstructured) (d *Definition, unknown []error, err error) {
 	text, err := u.MarshalJSON()
 	if err != nil {
 		return nil, nil, err
@@ -140,14 +140,14 @@ func Read(u *unstructured.Unstructured) (d *Definition, unknown []error, err err
 }
 
 // IsConditionTrue reports whether the CRD has the given condition with status True.
-func (d *Definition) True(condition string) bool {
+func (d *Definition) IsConditionTrue(condition string) bool {
 	return slices.ContainsFunc(d.Status.Conditions, func(c Condition) bool {
 		return c.Type == condition && c.Status == "True"
 	})
 }
 
 // ServedVersion returns the served version with the given name, or nil.
-func (d *Definition) Served(name string) *Version {
+func (d *Definition) ServedVersion(name string) *Version {
 	for i := range d.Spec.Versions {
 		if v := &d.Spec.Versions[i]; v.Name == name && v.Served {
 			return v
@@ -157,7 +157,7 @@ func (d *Definition) Served(name string) *Version {
 }
 
 // StorageVersion returns the name of the version in which objects are stored.
-func (d *Definition) Stored() string {
+func (d *Definition) StorageVersion() string {
 	for i := range d.Spec.Versions {
 		if d.Spec.Versions[i].Storage {
 			return d.Spec.Versions[i].Name
@@ -168,7 +168,7 @@ func (d *Definition) Stored() string {
 
 // PreferredVersion returns the served version that clients use by default: the newest stable one, or else the newest
 // prerelease (apimachinery pkg/version CompareKubeAwareVersionStrings).
-func (d *Definition) Preferred() *Version {
+func (d *Definition) PreferredVersion() *Version {
 	var best *Version
 	for i := range d.Spec.Versions {
 		v := &d.Spec.Versions[i]
@@ -180,7 +180,7 @@ func (d *Definition) Preferred() *Version {
 }
 
 // SetDefaults fills in a CRD's singular name, list kind and conversion strategy if they are unset.
-func Complete(u *unstructured.Unstructured) {
+func SetDefaults(u *unstructured.Unstructured) {
 	names, ok, _ := unstructured.NestedMap(u.Object, "spec", "names")
 	if !ok {
 		return
@@ -201,7 +201,7 @@ func Complete(u *unstructured.Unstructured) {
 
 // Validate validates a CustomResourceDefinition (apiextensions-apiserver pkg/apis/apiextensions/validation, v0.36).
 func Validate(u *unstructured.Unstructured) field.ErrorList {
-	d, unknown, err := Read(u)
+	d, unknown, err := Parse(u)
 	if err != nil {
 		return field.ErrorList{field.Invalid(field.NewPath("spec"), "", err.Error())}
 	}
@@ -286,7 +286,7 @@ func (s *Spec) validateVersions(at *field.Path) field.ErrorList {
 			errs = append(errs, field.Invalid(schema.Child("type"), v.Schema.OpenAPIV3Schema.Type,
 				"must be object at the root"))
 		default:
-			errs = append(errs, v.Schema.OpenAPIV3Schema.sound(schema)...)
+			errs = append(errs, v.Schema.OpenAPIV3Schema.validateStructural(schema)...)
 		}
 		for j, c := range v.Columns {
 			if c.JSONPath == "" {

@@ -23,7 +23,7 @@ func Lookup(value any, path string) []any {
 		}
 		var next []any
 		for _, v := range values {
-			next = append(next, step(v, m)...)
+			next = append(next, applyStep(v, m)...)
 		}
 		values, path = next, path[len(m[0]):]
 	}
@@ -31,7 +31,7 @@ func Lookup(value any, path string) []any {
 }
 
 // applyStep evaluates one JSONPath step on value. m holds the submatches of pathStep.
-func step(value any, m []string) []any {
+func applyStep(value any, m []string) []any {
 	list, _ := value.([]any)
 	switch {
 	case m[1] != "" || m[2] != "":

@@ -10,7 +10,7 @@ var operators string
 
 // OperatorOutput describes what the operator of a well-known CRD would create for the named object. It returns "" if
 // ksim does not know the CRD, and "-" if ksim simulates its operator.
-func (d *Definition) Missing(object string) string {
+func (d *Definition) OperatorOutput(object string) string {
 	for line := range strings.Lines(operators) {
 		if name, what, _ := strings.Cut(line, " "); name == d.Name {
 			return strings.ReplaceAll(strings.TrimSpace(what), "NAME", object)

@@ -80,9 +80,9 @@ func (s *SchemaOrBool) UnmarshalJSON(text []byte) error {
 
 // UnenforcedKeywords lists the keywords in the schema that ksim does not enforce: CEL rules, schema combinators and
 // string formats.
-func (s *Schema) Unchecked() []string {
+func (s *Schema) UnenforcedKeywords() []string {
 	found := map[string]bool{}
-	s.each(func(s *Schema) {
+	s.walk(func(s *Schema) {
 		found["x-kubernetes-validations"] = found["x-kubernetes-validations"] || len(s.Rules) > 0
 		found["allOf"] = found["allOf"] || len(s.AllOf) > 0
 		found["anyOf"] = found["anyOf"] || len(s.AnyOf) > 0 && !s.IntOrString
@@ -99,22 +99,22 @@ func (s *Schema) Unchecked() []string {
 	return list
 }
 
-func (s *Schema) each(do func(*Schema)) {
+func (s *Schema) walk(do func(*Schema)) {
 	if s == nil {
 		return
 	}
 	do(s)
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
-		s.Properties[name].each(do)
+		s.Properties[name].walk(do)
 	}
-	s.Items.each(do)
+	s.Items.walk(do)
 	if s.AdditionalProperties != nil {
-		s.AdditionalProperties.Schema.each(do)
+		s.AdditionalProperties.Schema.walk(do)
 	}
 }
 
 // validateStructural checks that every node of the schema has a type and that all patterns compile.
-func (s *Schema) sound(at *field.Path) field.ErrorList {
+func (s *Schema) validateStructural(at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	if s.Type == "" && !s.IntOrString && !s.PreserveUnknownFields {
 		errs = append(errs, field.Required(at.Child("type"), "must not be empty for specified object fields"))
@@ -128,20 +128,20 @@ func (s *Schema) sound(at *field.Path) field.ErrorList {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		if s.Properties[name] != nil {
-			errs = append(errs, s.Properties[name].sound(at.Child("properties").Key(name))...)
+			errs = append(errs, s.Properties[name].validateStructural(at.Child("properties").Key(name))...)
 		}
 	}
 	if s.Items != nil {
-		errs = append(errs, s.Items.sound(at.Child("items"))...)
+		errs = append(errs, s.Items.validateStructural(at.Child("items"))...)
 	}
 	if a := s.AdditionalProperties; a != nil && a.Schema != nil {
-		errs = append(errs, a.Schema.sound(at.Child("additionalProperties"))...)
+		errs = append(errs, a.Schema.validateStructural(at.Child("additionalProperties"))...)
 	}
 	return errs
 }
 
 // propertySchema returns the schema of the named property. known is false if the property would be pruned.
-func (s *Schema) below(name string) (schema *Schema, known bool) {
+func (s *Schema) propertySchema(name string) (schema *Schema, known bool) {
 	if p, ok := s.Properties[name]; ok {
 		return p, true
 	}
@@ -152,7 +152,7 @@ func (s *Schema) below(name string) (schema *Schema, known bool) {
 }
 
 // isStandardField reports whether name is apiVersion, kind or metadata, which every object has.
-func ofEveryObject(name string) bool {
+func isStandardField(name string) bool {
 	return name == "apiVersion" || name == "kind" || name == "metadata"
 }
 
@@ -162,46 +162,46 @@ func (s *Schema) Prune(value any, root bool, path string) []string {
 	if s == nil {
 		return nil
 	}
-	var gone []string
+	var pruned []string
 	switch value := value.(type) {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(value)) {
 			here := strings.TrimPrefix(path+"."+name, ".")
-			if (root || s.EmbeddedResource) && ofEveryObject(name) {
-				gone = append(gone, pruneMetadata(value[name], here)...)
+			if (root || s.EmbeddedResource) && isStandardField(name) {
+				pruned = append(pruned, pruneMetadata(value[name], here)...)
 				continue
 			}
-			schema, known := s.below(name)
+			schema, known := s.propertySchema(name)
 			if !known {
 				delete(value, name)
-				gone = append(gone, here)
+				pruned = append(pruned, here)
 				continue
 			}
-			gone = append(gone, schema.Prune(value[name], false, here)...)
+			pruned = append(pruned, schema.Prune(value[name], false, here)...)
 		}
 	case []any:
 		for i, item := range value {
-			gone = append(gone, s.Items.Prune(item, false, fmt.Sprintf("%s[%d]", path, i))...)
+			pruned = append(pruned, s.Items.Prune(item, false, fmt.Sprintf("%s[%d]", path, i))...)
 		}
 	}
-	return gone
+	return pruned
 }
 
 // pruneMetadata removes the fields that ObjectMeta does not define and returns their paths.
-func pruneMetadata(value any, path string) (gone []string) {
+func pruneMetadata(value any, path string) (pruned []string) {
 	metadata, _ := value.(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
 		if _, known := (metav1.ObjectMeta{}).SwaggerDoc()[name]; !known {
 			delete(metadata, name)
-			gone = append(gone, path+"."+name)
+			pruned = append(pruned, path+"."+name)
 		}
 	}
-	return gone
+	return pruned
 }
 
 // ApplyDefaults sets missing fields to their schema defaults. A null in a non-nullable field counts as missing and is
 // removed if there is no default (pkg/apiserver/schema/defaulting PruneNonNullableNullsWithoutDefaults).
-func (s *Schema) Fill(value any) {
+func (s *Schema) ApplyDefaults(value any) {
 	if s == nil {
 		return
 	}
@@ -217,15 +217,15 @@ func (s *Schema) Fill(value any) {
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(value)) {
-			schema, _ := s.below(name)
+			schema, _ := s.propertySchema(name)
 			if schema != nil && value[name] == nil && !schema.Nullable {
 				delete(value, name)
 			}
-			schema.Fill(value[name])
+			schema.ApplyDefaults(value[name])
 		}
 	case []any:
 		for _, item := range value {
-			s.Items.Fill(item)
+			s.Items.ApplyDefaults(item)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
 		return nil
 	}
 	name := at.String()
-	if kind := typeOf(value); !s.takes(kind) {
+	if kind := typeOf(value); !s.acceptsType(kind) {
 		want := s.Type
 		if s.IntOrString {
 			want = "integer,string"
@@ -246,11 +246,11 @@ func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
 	}
 	var errs field.ErrorList
 	if len(s.Enum) > 0 && !slices.ContainsFunc(s.Enum, func(v any) bool { return fmt.Sprint(v) == fmt.Sprint(value) }) {
-		errs = append(errs, field.NotSupported(at, value, textsOf(s.Enum)))
+		errs = append(errs, field.NotSupported(at, value, toStrings(s.Enum)))
 	}
 	switch v := value.(type) {
 	case string:
-		errs = append(errs, s.validateText(v, at)...)
+		errs = append(errs, s.validateString(v, at)...)
 	case map[string]any:
 		errs = append(errs, s.validateMap(v, at)...)
 	case []any:
@@ -262,7 +262,7 @@ func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
 	return errs
 }
 
-func textsOf(values []any) []string {
+func toStrings(values []any) []string {
 	var texts []string
 	for _, v := range values {
 		texts = append(texts, fmt.Sprint(v))
@@ -292,7 +292,7 @@ func typeOf(value any) string {
 
 func numberOf(value any) (*big.Rat, bool) { return new(big.Rat).SetString(fmt.Sprint(value)) }
 
-func (s *Schema) takes(kind string) bool {
+func (s *Schema) acceptsType(kind string) bool {
 	switch {
 	case s.IntOrString:
 		return kind == "integer" || kind == "string"
@@ -302,7 +302,7 @@ func (s *Schema) takes(kind string) bool {
 	return s.Type == "number" && kind == "integer"
 }
 
-func (s *Schema) validateText(v string, at *field.Path) field.ErrorList {
+func (s *Schema) validateString(v string, at *field.Path) field.ErrorList {
 	var errs field.ErrorList
 	length := len([]rune(v))
 	if s.MinLength != nil && length < *s.MinLength {
@@ -362,7 +362,7 @@ func (s *Schema) validateMap(v map[string]any, at *field.Path) field.ErrorList {
 		errs = append(errs, field.TooMany(at, len(v), *s.MaxProperties))
 	}
 	for _, name := range slices.Sorted(maps.Keys(v)) {
-		if schema, _ := s.below(name); schema != nil {
+		if schema, _ := s.propertySchema(name); schema != nil {
 			errs = append(errs, schema.Validate(v[name], at.Child(name))...)
 		}
 	}
@@ -387,7 +387,7 @@ func (s *Schema) validateList(v []any, at *field.Path) field.ErrorList {
 // compareVersions ranks API versions by client preference: v2, v1, v1beta2, v1beta1, v1alpha1, then all others by name.
 // The result is positive if a is preferred.
 func compareVersions(a, b string) int {
-	x, y := rankOf(a), rankOf(b)
+	x, y := versionRank(a), versionRank(b)
 	if c := slices.Compare(x[:], y[:]); c != 0 {
 		return c
 	}
@@ -396,7 +396,7 @@ func compareVersions(a, b string) int {
 
 var versionName = regexp.MustCompile(`^v(\d+)(?:(alpha|beta)(\d+))?$`)
 
-func rankOf(name string) [3]int {
+func versionRank(name string) [3]int {
 	m := versionName.FindStringSubmatch(name)
 	if m == nil {
 		return [3]int{}

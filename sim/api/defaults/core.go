@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-func service(s *corev1.Service) {
+func defaultService(s *corev1.Service) {
 	setIfZero(&s.Spec.SessionAffinity, corev1.ServiceAffinityNone)
 	switch s.Spec.SessionAffinity {
 	case corev1.ServiceAffinityNone:
@@ -48,7 +48,7 @@ func service(s *corev1.Service) {
 	}
 }
 
-func endpoints(e *corev1.Endpoints) {
+func defaultEndpoints(e *corev1.Endpoints) {
 	for i := range e.Subsets {
 		for p := range e.Subsets[i].Ports {
 			setIfZero(&e.Subsets[i].Ports[p].Protocol, corev1.ProtocolTCP)
@@ -56,7 +56,7 @@ func endpoints(e *corev1.Endpoints) {
 	}
 }
 
-func endpointSlice(s *discoveryv1.EndpointSlice) {
+func defaultEndpointSlice(s *discoveryv1.EndpointSlice) {
 	for i := range s.Ports {
 		setIfNil(&s.Ports[i].Name, "")
 		setIfNil(&s.Ports[i].Protocol, corev1.ProtocolTCP)
@@ -65,7 +65,7 @@ func endpointSlice(s *discoveryv1.EndpointSlice) {
 
 // defaultNamespace sets a Namespace's name label and phase. If the name is generated, the label is added later, once
 // the name is known.
-func namespace(n *corev1.Namespace) {
+func defaultNamespace(n *corev1.Namespace) {
 	if n.Name != "" && n.Labels[corev1.LabelMetadataName] != n.Name {
 		if n.Labels == nil {
 			n.Labels = map[string]string{}
@@ -75,7 +75,7 @@ func namespace(n *corev1.Namespace) {
 	setIfZero(&n.Status.Phase, corev1.NamespaceActive)
 }
 
-func node(n *corev1.Node) {
+func defaultNode(n *corev1.Node) {
 	if n.Status.Allocatable == nil && n.Status.Capacity != nil {
 		n.Status.Allocatable = n.Status.Capacity.DeepCopy()
 	}
@@ -83,7 +83,7 @@ func node(n *corev1.Node) {
 	roundUp(n.Status.Allocatable)
 }
 
-func secret(s *corev1.Secret) {
+func defaultSecret(s *corev1.Secret) {
 	setIfZero(&s.Type, corev1.SecretTypeOpaque)
 	// stringData is write-only and takes precedence over data (pkg/apis/core/v1/conversion.go).
 	if len(s.StringData) > 0 && s.Data == nil {
@@ -95,20 +95,20 @@ func secret(s *corev1.Secret) {
 	s.StringData = nil
 }
 
-func limitRange(l *corev1.LimitRange) {
+func defaultLimitRange(l *corev1.LimitRange) {
 	for i := range l.Spec.Limits {
 		item := &l.Spec.Limits[i]
 		if item.Type != corev1.LimitTypeContainer {
 			continue
 		}
-		item.Default = completed(item.Default, item.Max)
-		item.DefaultRequest = completed(item.DefaultRequest, item.Default)
-		item.DefaultRequest = completed(item.DefaultRequest, item.Min)
+		item.Default = withMissingResources(item.Default, item.Max)
+		item.DefaultRequest = withMissingResources(item.DefaultRequest, item.Default)
+		item.DefaultRequest = withMissingResources(item.DefaultRequest, item.Min)
 	}
 }
 
 // withMissingResources adds to list each resource of more that list does not have, and returns it.
-func completed(list, more corev1.ResourceList) corev1.ResourceList {
+func withMissingResources(list, more corev1.ResourceList) corev1.ResourceList {
 	if list == nil {
 		list = make(corev1.ResourceList, len(more))
 	}
@@ -120,7 +120,7 @@ func completed(list, more corev1.ResourceList) corev1.ResourceList {
 	return list
 }
 
-func networkPolicy(p *networkingv1.NetworkPolicy) {
+func defaultNetworkPolicy(p *networkingv1.NetworkPolicy) {
 	for i := range p.Spec.Ingress {
 		for port := range p.Spec.Ingress[i].Ports {
 			setIfNil(&p.Spec.Ingress[i].Ports[port].Protocol, corev1.ProtocolTCP)
@@ -139,7 +139,7 @@ func networkPolicy(p *networkingv1.NetworkPolicy) {
 	}
 }
 
-func subjects(list []rbacv1.Subject) {
+func defaultSubjects(list []rbacv1.Subject) {
 	for i := range list {
 		if list[i].Kind == rbacv1.UserKind || list[i].Kind == rbacv1.GroupKind {
 			setIfZero(&list[i].APIGroup, rbacv1.GroupName)
@@ -149,7 +149,7 @@ func subjects(list []rbacv1.Subject) {
 
 // defaultHPA sets the defaults of a HorizontalPodAutoscaler. Without metrics, it targets 80% CPU utilization
 // (pkg/apis/autoscaling/v2/defaults.go).
-func autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
+func defaultHPA(h *autoscalingv2.HorizontalPodAutoscaler) {
 	setIfNil(&h.Spec.MinReplicas, 1)
 	if len(h.Spec.Metrics) == 0 {
 		percent := int32(80)
@@ -160,13 +160,13 @@ func autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
 	if b := h.Spec.Behavior; b != nil {
 		double := autoscalingv2.HPAScalingPolicy{Type: autoscalingv2.PercentScalingPolicy, Value: 100, PeriodSeconds: 15}
 		four := autoscalingv2.HPAScalingPolicy{Type: autoscalingv2.PodsScalingPolicy, Value: 4, PeriodSeconds: 15}
-		scalingRules(&b.ScaleUp, four, double)
-		scalingRules(&b.ScaleDown, double)
+		defaultScalingRules(&b.ScaleUp, four, double)
+		defaultScalingRules(&b.ScaleDown, double)
 		setIfNil(&b.ScaleUp.StabilizationWindowSeconds, 0)
 	}
 }
 
-func scalingRules(rules **autoscalingv2.HPAScalingRules, policies ...autoscalingv2.HPAScalingPolicy) {
+func defaultScalingRules(rules **autoscalingv2.HPAScalingRules, policies ...autoscalingv2.HPAScalingPolicy) {
 	setIfNil(rules, autoscalingv2.HPAScalingRules{})
 	setIfNil(&(*rules).SelectPolicy, autoscalingv2.MaxChangePolicySelect)
 	if (*rules).Policies == nil {
@@ -174,7 +174,7 @@ func scalingRules(rules **autoscalingv2.HPAScalingRules, policies ...autoscaling
 	}
 }
 
-func webhook(failure **admissionv1.FailurePolicyType, match **admissionv1.MatchPolicyType, timeout **int32) {
+func defaultWebhook(failure **admissionv1.FailurePolicyType, match **admissionv1.MatchPolicyType, timeout **int32) {
 	setIfNil(failure, admissionv1.Fail)
 	setIfNil(match, admissionv1.Equivalent)
 	setIfNil(timeout, 10)

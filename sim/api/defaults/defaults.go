@@ -25,48 +25,48 @@ import (
 func Set(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		pod(o)
+		defaultPod(o)
 	case *corev1.PodTemplate:
-		podSpec(&o.Template.Spec)
+		defaultPodSpec(&o.Template.Spec)
 	case *appsv1.Deployment:
-		deployment(o)
+		defaultDeployment(o)
 	case *appsv1.ReplicaSet:
 		setIfNil(&o.Spec.Replicas, 1)
-		podSpec(&o.Spec.Template.Spec)
+		defaultPodSpec(&o.Spec.Template.Spec)
 	case *appsv1.StatefulSet:
-		statefulSet(o)
+		defaultStatefulSet(o)
 	case *appsv1.DaemonSet:
-		daemonSet(o)
+		defaultDaemonSet(o)
 	case *batchv1.Job:
-		job(o)
+		defaultJob(o)
 	case *batchv1.CronJob:
-		cronJob(o)
+		defaultCronJob(o)
 	case *corev1.ReplicationController:
-		replicationController(o)
+		defaultReplicationController(o)
 	case *policyv1.PodDisruptionBudget:
 		// A policy/v1 PodDisruptionBudget has no defaults.
 	case *schedulingv1.PriorityClass:
 		setIfNil(&o.PreemptionPolicy, corev1.PreemptLowerPriority)
 	case *discoveryv1.EndpointSlice:
-		endpointSlice(o)
+		defaultEndpointSlice(o)
 	default:
-		setCore(obj)
+		setOtherKinds(obj)
 	}
 }
 
 // setOtherKinds fills in the defaults of the non-workload kinds that Set does not handle itself.
-func setCore(obj runtime.Object) {
+func setOtherKinds(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Service:
-		service(o)
+		defaultService(o)
 	case *corev1.Endpoints:
-		endpoints(o)
+		defaultEndpoints(o)
 	case *corev1.Namespace:
-		namespace(o)
+		defaultNamespace(o)
 	case *corev1.Node:
-		node(o)
+		defaultNode(o)
 	case *corev1.Secret:
-		secret(o)
+		defaultSecret(o)
 	case *corev1.PersistentVolume:
 		setIfZero(&o.Status.Phase, corev1.VolumePending)
 		setIfZero(&o.Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
@@ -75,24 +75,24 @@ func setCore(obj runtime.Object) {
 		setIfZero(&o.Status.Phase, corev1.ClaimPending)
 		setIfNil(&o.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
 	case *corev1.LimitRange:
-		limitRange(o)
+		defaultLimitRange(o)
 	case *networkingv1.NetworkPolicy:
-		networkPolicy(o)
+		defaultNetworkPolicy(o)
 	case *unstructured.Unstructured:
-		if crd.Is(o) {
-			crd.Complete(o)
+		if crd.IsDefinition(o) {
+			crd.SetDefaults(o)
 		}
 	case *autoscalingv2.HorizontalPodAutoscaler:
-		autoscaler(o)
+		defaultHPA(o)
 	case *admissionv1.ValidatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
-			webhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
+			defaultWebhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
 		}
 	case *admissionv1.MutatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
-			webhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
+			defaultWebhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
 			setIfNil(&w.ReinvocationPolicy, admissionv1.NeverReinvocationPolicy)
 		}
 	case *storagev1.StorageClass:
@@ -100,10 +100,10 @@ func setCore(obj runtime.Object) {
 		setIfNil(&o.VolumeBindingMode, storagev1.VolumeBindingImmediate)
 	case *rbacv1.RoleBinding:
 		setIfZero(&o.RoleRef.APIGroup, rbacv1.GroupName)
-		subjects(o.Subjects)
+		defaultSubjects(o.Subjects)
 	case *rbacv1.ClusterRoleBinding:
 		setIfZero(&o.RoleRef.APIGroup, rbacv1.GroupName)
-		subjects(o.Subjects)
+		defaultSubjects(o.Subjects)
 	}
 }
 
@@ -122,7 +122,7 @@ func setIfNil[T any](field **T, value T) {
 	}
 }
 
-func deployment(d *appsv1.Deployment) {
+func defaultDeployment(d *appsv1.Deployment) {
 	setIfNil(&d.Spec.Replicas, 1)
 	strategy := &d.Spec.Strategy
 	setIfZero(&strategy.Type, appsv1.RollingUpdateDeploymentStrategyType)
@@ -133,10 +133,10 @@ func deployment(d *appsv1.Deployment) {
 	}
 	setIfNil(&d.Spec.RevisionHistoryLimit, 10)
 	setIfNil(&d.Spec.ProgressDeadlineSeconds, 600)
-	podSpec(&d.Spec.Template.Spec)
+	defaultPodSpec(&d.Spec.Template.Spec)
 }
 
-func daemonSet(d *appsv1.DaemonSet) {
+func defaultDaemonSet(d *appsv1.DaemonSet) {
 	strategy := &d.Spec.UpdateStrategy
 	setIfZero(&strategy.Type, appsv1.RollingUpdateDaemonSetStrategyType)
 	if strategy.Type == appsv1.RollingUpdateDaemonSetStrategyType {
@@ -145,10 +145,10 @@ func daemonSet(d *appsv1.DaemonSet) {
 		setIfNil(&strategy.RollingUpdate.MaxSurge, intstr.FromInt32(0))
 	}
 	setIfNil(&d.Spec.RevisionHistoryLimit, 10)
-	podSpec(&d.Spec.Template.Spec)
+	defaultPodSpec(&d.Spec.Template.Spec)
 }
 
-func statefulSet(s *appsv1.StatefulSet) {
+func defaultStatefulSet(s *appsv1.StatefulSet) {
 	setIfZero(&s.Spec.PodManagementPolicy, appsv1.OrderedReadyPodManagement)
 	strategy := &s.Spec.UpdateStrategy
 	if strategy.Type == "" {
@@ -164,7 +164,7 @@ func statefulSet(s *appsv1.StatefulSet) {
 	setIfZero(&retention.WhenScaled, appsv1.RetainPersistentVolumeClaimRetentionPolicyType)
 	setIfNil(&s.Spec.Replicas, 1)
 	setIfNil(&s.Spec.RevisionHistoryLimit, 10)
-	podSpec(&s.Spec.Template.Spec)
+	defaultPodSpec(&s.Spec.Template.Spec)
 	for i := range s.Spec.VolumeClaimTemplates {
 		claim := &s.Spec.VolumeClaimTemplates[i]
 		setIfZero(&claim.APIVersion, "v1")
@@ -174,7 +174,7 @@ func statefulSet(s *appsv1.StatefulSet) {
 	}
 }
 
-func job(j *batchv1.Job) {
+func defaultJob(j *batchv1.Job) {
 	if j.Spec.Completions == nil && j.Spec.Parallelism == nil {
 		setIfNil(&j.Spec.Completions, 1)
 	}
@@ -186,10 +186,10 @@ func job(j *batchv1.Job) {
 	if len(j.Labels) == 0 && j.Spec.Template.Labels != nil {
 		j.Labels = copyLabels(j.Spec.Template.Labels)
 	}
-	jobSpec(&j.Spec)
+	defaultJobSpec(&j.Spec)
 }
 
-func jobSpec(s *batchv1.JobSpec) {
+func defaultJobSpec(s *batchv1.JobSpec) {
 	setIfNil(&s.CompletionMode, batchv1.NonIndexedCompletion)
 	setIfNil(&s.Suspend, false)
 	if s.PodFailurePolicy != nil {
@@ -202,18 +202,18 @@ func jobSpec(s *batchv1.JobSpec) {
 	}
 	setIfNil(&s.PodReplacementPolicy, batchv1.TerminatingOrFailed)
 	setIfNil(&s.ManualSelector, false)
-	podSpec(&s.Template.Spec)
+	defaultPodSpec(&s.Template.Spec)
 }
 
-func cronJob(c *batchv1.CronJob) {
+func defaultCronJob(c *batchv1.CronJob) {
 	setIfZero(&c.Spec.ConcurrencyPolicy, batchv1.AllowConcurrent)
 	setIfNil(&c.Spec.Suspend, false)
 	setIfNil(&c.Spec.SuccessfulJobsHistoryLimit, 3)
 	setIfNil(&c.Spec.FailedJobsHistoryLimit, 1)
-	podSpec(&c.Spec.JobTemplate.Spec.Template.Spec)
+	defaultPodSpec(&c.Spec.JobTemplate.Spec.Template.Spec)
 }
 
-func replicationController(rc *corev1.ReplicationController) {
+func defaultReplicationController(rc *corev1.ReplicationController) {
 	if rc.Spec.Template != nil && rc.Spec.Template.Labels != nil {
 		if len(rc.Spec.Selector) == 0 {
 			rc.Spec.Selector = copyLabels(rc.Spec.Template.Labels)
@@ -224,7 +224,7 @@ func replicationController(rc *corev1.ReplicationController) {
 	}
 	setIfNil(&rc.Spec.Replicas, 1)
 	if rc.Spec.Template != nil {
-		podSpec(&rc.Spec.Template.Spec)
+		defaultPodSpec(&rc.Spec.Template.Spec)
 	}
 }
 

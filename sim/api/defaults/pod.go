@@ -8,7 +8,7 @@ import (
 )
 
 // defaultPod sets the defaults of a Pod: those shared with pod templates, and those that apply only to actual Pods.
-func pod(p *corev1.Pod) {
+func defaultPod(p *corev1.Pod) {
 	for _, containers := range [...][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {
 		for i := range containers {
 			requestsFromLimits(&containers[i].Resources)
@@ -18,11 +18,11 @@ func pod(p *corev1.Pod) {
 	if p.Spec.HostNetwork {
 		for _, containers := range [...][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {
 			for i := range containers {
-				hostPorts(containers[i].Ports)
+				defaultHostPorts(containers[i].Ports)
 			}
 		}
 	}
-	podSpec(&p.Spec)
+	defaultPodSpec(&p.Spec)
 }
 
 func requestsFromLimits(r *corev1.ResourceRequirements) {
@@ -40,14 +40,14 @@ func requestsFromLimits(r *corev1.ResourceRequirements) {
 }
 
 // defaultHostPorts defaults each hostPort to its containerPort, as host networking requires.
-func hostPorts(ports []corev1.ContainerPort) {
+func defaultHostPorts(ports []corev1.ContainerPort) {
 	for i := range ports {
 		setIfZero(&ports[i].HostPort, ports[i].ContainerPort)
 	}
 }
 
 // defaultPodSpec sets the defaults of the spec of a Pod or pod template.
-func podSpec(s *corev1.PodSpec) {
+func defaultPodSpec(s *corev1.PodSpec) {
 	setIfZero(&s.DNSPolicy, corev1.DNSClusterFirst)
 	setIfZero(&s.RestartPolicy, corev1.RestartPolicyAlways)
 	setIfNil(&s.SecurityContext, corev1.PodSecurityContext{})
@@ -59,16 +59,16 @@ func podSpec(s *corev1.PodSpec) {
 		s.ServiceAccountName = s.DeprecatedServiceAccount
 	}
 	for i := range s.Volumes {
-		volume(&s.Volumes[i])
+		defaultVolume(&s.Volumes[i])
 	}
 	for i := range s.InitContainers {
-		container(&s.InitContainers[i])
+		defaultContainer(&s.InitContainers[i])
 	}
 	for i := range s.Containers {
-		container(&s.Containers[i])
+		defaultContainer(&s.Containers[i])
 	}
 	for i := range s.EphemeralContainers {
-		container((*corev1.Container)(&s.EphemeralContainers[i].EphemeralContainerCommon))
+		defaultContainer((*corev1.Container)(&s.EphemeralContainers[i].EphemeralContainerCommon))
 	}
 	roundUp(s.Overhead)
 	if s.Resources != nil {
@@ -77,9 +77,9 @@ func podSpec(s *corev1.PodSpec) {
 	}
 }
 
-func container(c *corev1.Container) {
+func defaultContainer(c *corev1.Container) {
 	if c.ImagePullPolicy == "" {
-		c.ImagePullPolicy = pullPolicy(c.Image)
+		c.ImagePullPolicy = defaultPullPolicy(c.Image)
 	}
 	setIfZero(&c.TerminationMessagePath, corev1.TerminationMessagePathDefault)
 	setIfZero(&c.TerminationMessagePolicy, corev1.TerminationMessageReadFile)
@@ -95,13 +95,13 @@ func container(c *corev1.Container) {
 	roundUp(c.Resources.Requests)
 	for _, p := range [...]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 		if p != nil {
-			probe(p)
+			defaultProbe(p)
 		}
 	}
 	if c.Lifecycle != nil {
 		for _, h := range [...]*corev1.LifecycleHandler{c.Lifecycle.PostStart, c.Lifecycle.PreStop} {
 			if h != nil && h.HTTPGet != nil {
-				httpGet(h.HTTPGet)
+				defaultHTTPGet(h.HTTPGet)
 			}
 		}
 	}
@@ -109,7 +109,7 @@ func container(c *corev1.Container) {
 
 // defaultPullPolicy returns Always if the image's tag is "latest", explicitly or by omission, and IfNotPresent
 // otherwise.
-func pullPolicy(image string) corev1.PullPolicy {
+func defaultPullPolicy(image string) corev1.PullPolicy {
 	name, _, digested := strings.Cut(image, "@")
 	_, tag, tagged := strings.Cut(name[strings.LastIndexByte(name, '/')+1:], ":")
 	if tag == "latest" || !tagged && !digested {
@@ -118,20 +118,20 @@ func pullPolicy(image string) corev1.PullPolicy {
 	return corev1.PullIfNotPresent
 }
 
-func probe(p *corev1.Probe) {
+func defaultProbe(p *corev1.Probe) {
 	setIfZero(&p.TimeoutSeconds, 1)
 	setIfZero(&p.PeriodSeconds, 10)
 	setIfZero(&p.SuccessThreshold, 1)
 	setIfZero(&p.FailureThreshold, 3)
 	if p.HTTPGet != nil {
-		httpGet(p.HTTPGet)
+		defaultHTTPGet(p.HTTPGet)
 	}
 	if p.GRPC != nil {
 		setIfNil(&p.GRPC.Service, "")
 	}
 }
 
-func httpGet(a *corev1.HTTPGetAction) {
+func defaultHTTPGet(a *corev1.HTTPGetAction) {
 	setIfZero(&a.Path, "/")
 	setIfZero(&a.Scheme, corev1.URISchemeHTTP)
 }
@@ -146,14 +146,14 @@ func roundUp(list corev1.ResourceList) {
 	}
 }
 
-func volume(v *corev1.Volume) {
+func defaultVolume(v *corev1.Volume) {
 	if v.VolumeSource == (corev1.VolumeSource{}) {
 		v.EmptyDir = &corev1.EmptyDirVolumeSource{}
 	}
 	switch s := &v.VolumeSource; {
 	case s.Image != nil:
 		if s.Image.PullPolicy == "" {
-			s.Image.PullPolicy = pullPolicy(s.Image.Reference)
+			s.Image.PullPolicy = defaultPullPolicy(s.Image.Reference)
 		}
 	case s.HostPath != nil:
 		setIfNil(&s.HostPath.Type, corev1.HostPathUnset)
@@ -163,9 +163,9 @@ func volume(v *corev1.Volume) {
 		setIfNil(&s.ConfigMap.DefaultMode, corev1.ConfigMapVolumeSourceDefaultMode)
 	case s.DownwardAPI != nil:
 		setIfNil(&s.DownwardAPI.DefaultMode, corev1.DownwardAPIVolumeSourceDefaultMode)
-		downwardItems(s.DownwardAPI.Items)
+		defaultDownwardAPIItems(s.DownwardAPI.Items)
 	case s.Projected != nil:
-		projected(s.Projected)
+		defaultProjectedVolume(s.Projected)
 	case s.Ephemeral != nil && s.Ephemeral.VolumeClaimTemplate != nil:
 		setIfNil(&s.Ephemeral.VolumeClaimTemplate.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
 	case s.ISCSI != nil:
@@ -173,11 +173,11 @@ func volume(v *corev1.Volume) {
 	}
 }
 
-func projected(p *corev1.ProjectedVolumeSource) {
+func defaultProjectedVolume(p *corev1.ProjectedVolumeSource) {
 	setIfNil(&p.DefaultMode, corev1.ProjectedVolumeSourceDefaultMode)
 	for i := range p.Sources {
 		if s := p.Sources[i].DownwardAPI; s != nil {
-			downwardItems(s.Items)
+			defaultDownwardAPIItems(s.Items)
 		}
 		if s := p.Sources[i].ServiceAccountToken; s != nil {
 			setIfNil(&s.ExpirationSeconds, 60*60)
@@ -185,7 +185,7 @@ func projected(p *corev1.ProjectedVolumeSource) {
 	}
 }
 
-func downwardItems(items []corev1.DownwardAPIVolumeFile) {
+func defaultDownwardAPIItems(items []corev1.DownwardAPIVolumeFile) {
 	for i := range items {
 		if items[i].FieldRef != nil {
 			setIfZero(&items[i].FieldRef.APIVersion, "v1")

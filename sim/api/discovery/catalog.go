@@ -54,7 +54,7 @@ type Resource struct {
 }
 
 // APIService describes an APIService object that delegates to an aggregated API server.
-type Service struct {
+type APIService struct {
 	schema.GroupVersion
 	GroupPriority, Priority int
 	Available               bool
@@ -81,14 +81,14 @@ var groupPriorities = map[string]int{
 
 // The first minor releases with each discovery feature.
 const (
-	hashesFrom            = 15 // discovery includes storageVersionHash
-	evictionV1From        = 22
-	serviceCollectionFrom = 23 // Services support the deletecollection verb
-	singularsFrom         = 27 // built-in resources have a singularName
+	storageHashMinor             = 15 // discovery includes storageVersionHash
+	evictionV1Minor              = 22
+	serviceDeleteCollectionMinor = 23 // Services support the deletecollection verb
+	singularNameMinor            = 27 // built-in resources have a singularName
 )
 
 // subresourceFirstMinor maps each subresource that older releases lack to the minor release that introduced it.
-var subresourcesFrom = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
+var subresourceFirstMinor = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
 
 // Builtin returns the catalog of a release without any CustomResourceDefinitions or APIServices.
 func Builtin(release *api.Release) *Catalog {
@@ -101,7 +101,7 @@ func Builtin(release *api.Release) *Catalog {
 	for _, stored := range slices.Concat(api.Resources(), api.Reviews()) {
 		for _, name := range release.Versions(stored) {
 			gv := schema.FromAPIVersionAndKind(name, "").GroupVersion()
-			c.addBuiltin(gv, builtin(release, gv, stored))
+			c.addBuiltin(gv, builtinResource(release, gv, stored))
 		}
 	}
 	for _, v := range c.Versions {
@@ -117,14 +117,14 @@ func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 		v = &Version{GroupVersion: gv, groupPriority: groupPriorities[gv.Group], priority: builtinPriority}
 		c.Versions = append(c.Versions, v)
 	}
-	if c.Release.Minor >= singularsFrom {
+	if c.Release.Minor >= singularNameMinor {
 		r.SingularName = strings.ToLower(r.Kind)
 	}
 	v.Resources = append(v.Resources, r)
 }
 
-func builtin(release *api.Release, gv schema.GroupVersion, stored *api.Resource) Resource {
-	r := named(stored)
+func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.Resource) Resource {
+	r := baseResource(stored)
 	if gv.Group == "extensions" { // kubectl get all lists these kinds under their newer groups
 		r.Categories = nil
 	}
@@ -133,26 +133,26 @@ func builtin(release *api.Release, gv schema.GroupVersion, stored *api.Resource)
 		return r
 	}
 	r.Verbs = []string{"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"}
-	if stored == api.Namespaces || stored == api.Services && release.Minor < serviceCollectionFrom {
+	if stored == api.Namespaces || stored == api.Services && release.Minor < serviceDeleteCollectionMinor {
 		r.Verbs = slices.Delete(r.Verbs, 2, 3)
 	}
-	r.StorageVersionHash = hash(release, schema.FromAPIVersionAndKind(release.Shown(stored), r.Kind))
-	for _, name := range slices.Sorted(slices.Values(stored.Sub)) {
-		if release.Minor >= subresourcesFrom[name] {
-			r.Subresources = append(r.Subresources, subresource(release, gv, stored, name))
+	r.StorageVersionHash = storageVersionHash(release, schema.FromAPIVersionAndKind(release.DisplayVersion(stored), r.Kind))
+	for _, name := range slices.Sorted(slices.Values(stored.Subresources)) {
+		if release.Minor >= subresourceFirstMinor[name] {
+			r.Subresources = append(r.Subresources, subresourceEntry(release, gv, stored, name))
 		}
 	}
 	return r
 }
 
-func named(stored *api.Resource) Resource {
+func baseResource(stored *api.Resource) Resource {
 	return Resource{Stored: stored, APIResource: metav1.APIResource{Name: stored.Plural, Kind: stored.GVK.Kind,
 		Namespaced: stored.Namespaced, ShortNames: stored.ShortNames, Categories: stored.Categories}}
 }
 
 // SubresourceKind returns an empty object and the kind of a subresource that has its own kind, such as scale. It
 // returns nil for all other subresources.
-func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
+func SubresourceKind(subresource string) (api.Object, schema.GroupVersionKind) {
 	switch subresource {
 	case "scale":
 		return &autoscalingv1.Scale{}, autoscalingv1.SchemeGroupVersion.WithKind("Scale")
@@ -168,9 +168,9 @@ func OwnKind(subresource string) (api.Object, schema.GroupVersionKind) {
 
 // subresourceEntry returns the discovery entry of a subresource, including its kind and verbs (pkg/registry/*/storage,
 // v1.36).
-func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource, name string) metav1.APIResource {
-	s := metav1.APIResource{Name: name, Kind: of.GVK.Kind, Namespaced: of.Namespaced, Verbs: []string{"create"}}
-	if obj, gvk := OwnKind(name); obj != nil && gvk.Group != "" {
+func subresourceEntry(release *api.Release, gv schema.GroupVersion, parent *api.Resource, name string) metav1.APIResource {
+	s := metav1.APIResource{Name: name, Kind: parent.GVK.Kind, Namespaced: parent.Namespaced, Verbs: []string{"create"}}
+	if obj, gvk := SubresourceKind(name); obj != nil && gvk.Group != "" {
 		s.Group = gvk.Group
 		s.Version = gvk.Version
 		s.Kind = gvk.Kind
@@ -180,7 +180,7 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 	case "binding":
 		s.Kind = "Binding"
 	case "eviction":
-		if release.Minor < evictionV1From {
+		if release.Minor < evictionV1Minor {
 			s.Version = "v1beta1"
 		}
 	case "attach", "exec", "portforward":
@@ -193,7 +193,7 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 	case "finalize":
 		s.Verbs = []string{"update"}
 	case "scale":
-		if of.Definition == nil && gv.Version != "v1" { // each beta API version had its own Scale kind
+		if parent.Definition == nil && gv.Version != "v1" { // each beta API version had its own Scale kind
 			s.Group, s.Version = gv.Group, gv.Version
 		}
 		fallthrough
@@ -205,8 +205,8 @@ func subresource(release *api.Release, gv schema.GroupVersion, of *api.Resource,
 
 // storageVersionHash returns the hash that identifies a kind's storage version (apiserver
 // pkg/endpoints/discovery/storageversionhash.go).
-func hash(release *api.Release, gvk schema.GroupVersionKind) string {
-	if release.Minor < hashesFrom {
+func storageVersionHash(release *api.Release, gvk schema.GroupVersionKind) string {
+	if release.Minor < storageHashMinor {
 		return ""
 	}
 	sum := sha256.Sum256([]byte(gvk.Group + "/" + gvk.Version + "/" + gvk.Kind))
@@ -215,11 +215,11 @@ func hash(release *api.Release, gvk schema.GroupVersionKind) string {
 
 // WithExtensions returns a copy of the catalog that also lists the given custom resources and APIServices. For the same
 // group and version, built-in resources take precedence over APIServices, and APIServices over custom resources.
-func (c *Catalog) With(customs []*api.Resource, services []Service) *Catalog {
+func (c *Catalog) WithExtensions(customs []*api.Resource, services []APIService) *Catalog {
 	all := &Catalog{Release: c.Release, Versions: slices.Clone(c.Versions)}
 	for _, s := range services {
 		if all.Version(s.GroupVersion) == nil {
-			all.Versions = append(all.Versions, remote(s))
+			all.Versions = append(all.Versions, remoteVersion(s))
 		}
 	}
 	for _, r := range customs {
@@ -231,34 +231,34 @@ func (c *Catalog) With(customs []*api.Resource, services []Service) *Catalog {
 			all.Versions = append(all.Versions, v)
 		}
 		if !v.Remote && c.Version(gv) == nil {
-			v.Resources = append(v.Resources, custom(c.Release, r))
+			v.Resources = append(v.Resources, customResource(c.Release, r))
 		}
 	}
 	all.sort()
 	return all
 }
 
-func custom(release *api.Release, stored *api.Resource) Resource {
-	r, d := named(stored), stored.Definition
+func customResource(release *api.Release, stored *api.Resource) Resource {
+	r, d := baseResource(stored), stored.Definition
 	r.SingularName = stored.Singular
 	r.Verbs = []string{"delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"}
-	if d.True(crd.Terminating) {
+	if d.IsConditionTrue(crd.Terminating) {
 		r.Verbs = []string{"delete", "deletecollection", "get", "list", "watch"}
 	}
-	r.StorageVersionHash = hash(release, schema.GroupVersionKind{Group: d.Spec.Group, Version: d.Stored(), Kind: r.Kind})
+	r.StorageVersionHash = storageVersionHash(release, schema.GroupVersionKind{Group: d.Spec.Group, Version: d.StorageVersion(), Kind: r.Kind})
 	has := stored.Version.Subresources
 	if has != nil && has.Status != nil {
-		r.Subresources = append(r.Subresources, subresource(release, stored.GVK.GroupVersion(), stored, "status"))
+		r.Subresources = append(r.Subresources, subresourceEntry(release, stored.GVK.GroupVersion(), stored, "status"))
 	}
 	if has != nil && has.Scale != nil {
-		r.Subresources = append(r.Subresources, subresource(release, stored.GVK.GroupVersion(), stored, "scale"))
+		r.Subresources = append(r.Subresources, subresourceEntry(release, stored.GVK.GroupVersion(), stored, "scale"))
 	}
 	return r
 }
 
 // remoteVersion returns the Version served by an APIService. The only aggregated resources that ksim knows are those of
 // the metrics server.
-func remote(s Service) *Version {
+func remoteVersion(s APIService) *Version {
 	v := &Version{GroupVersion: s.GroupVersion, Remote: true, Stale: !s.Available, groupPriority: s.GroupPriority,
 		priority: s.Priority}
 	if s.Available && s.String() == metrics.GroupVersion {

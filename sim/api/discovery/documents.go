@@ -18,8 +18,8 @@ import (
 
 // The minor releases that serve aggregated discovery by default (KEP-3352).
 const (
-	aggregatedBetaFrom, aggregatedBetaUntil = 27, 32
-	aggregatedFrom                          = 30
+	aggregatedBetaFirstMinor, aggregatedBetaLastMinor = 27, 32
+	aggregatedGAMinor                                 = 30
 )
 
 const jsonType = "application/json"
@@ -55,14 +55,14 @@ func Path(gv schema.GroupVersion) string {
 
 // Serve returns a discovery document in the format selected by the Accept header. address is the server's own host and
 // port.
-func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
+func (c *Catalog) Serve(t Target, accept, address string) *api.Response {
 	var doc any
 	contentType, form := jsonType, c.aggregatedVersion(accept)
 	switch v := c.Version(t.GroupVersion); {
 	case v != nil && v.Stale:
 		return &api.Response{Status: 503, Body: "service unavailable\n"}
 	case v != nil:
-		doc = v.list()
+		doc = v.resourceList()
 	case t.Version != "":
 	case t.Group != "":
 		for _, g := range c.groups() {
@@ -72,7 +72,7 @@ func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
 			}
 		}
 	case form != "":
-		doc = c.aggregated(t.Core, form)
+		doc = c.aggregatedList(t.Core, form)
 		contentType += ";g=apidiscovery.k8s.io;v=" + form + ";as=APIGroupDiscoveryList"
 	case t.Core:
 		doc = metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"},
@@ -92,12 +92,12 @@ func (c *Catalog) Answer(t Target, accept, address string) *api.Response {
 func (c *Catalog) aggregatedVersion(accept string) string {
 	minor := c.Release.Minor
 	for clause := range strings.SplitSeq(strings.ReplaceAll(accept, " ", ""), ",") {
-		says := strings.Split(clause, ";")
+		params := strings.Split(clause, ";")
 		switch {
-		case !slices.Contains(says, "g=apidiscovery.k8s.io") || !slices.Contains(says, "as=APIGroupDiscoveryList"):
-		case slices.Contains(says, "v=v2") && minor >= aggregatedFrom:
+		case !slices.Contains(params, "g=apidiscovery.k8s.io") || !slices.Contains(params, "as=APIGroupDiscoveryList"):
+		case slices.Contains(params, "v=v2") && minor >= aggregatedGAMinor:
 			return "v2"
-		case slices.Contains(says, "v=v2beta1") && aggregatedBetaFrom <= minor && minor <= aggregatedBetaUntil:
+		case slices.Contains(params, "v=v2beta1") && aggregatedBetaFirstMinor <= minor && minor <= aggregatedBetaLastMinor:
 			return "v2beta1"
 		}
 	}
@@ -121,7 +121,7 @@ func (c *Catalog) groups() []metav1.APIGroup {
 	return groups
 }
 
-func (v *Version) list() metav1.APIResourceList {
+func (v *Version) resourceList() metav1.APIResourceList {
 	list := metav1.APIResourceList{TypeMeta: metav1.TypeMeta{Kind: "APIResourceList"}, GroupVersion: v.String(),
 		APIResources: []metav1.APIResource{}}
 	if v.Group != "" {
@@ -139,7 +139,7 @@ func (v *Version) list() metav1.APIResourceList {
 
 // aggregatedList returns the aggregated discovery document for /api or /apis. Its v2 and v2beta1 formats have the same
 // fields.
-func (c *Catalog) aggregated(core bool, form string) apidiscoveryv2.APIGroupDiscoveryList {
+func (c *Catalog) aggregatedList(core bool, form string) apidiscoveryv2.APIGroupDiscoveryList {
 	list := apidiscoveryv2.APIGroupDiscoveryList{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/" + form, Kind: "APIGroupDiscoveryList"}}
 	for _, v := range c.Versions {
@@ -149,35 +149,35 @@ func (c *Catalog) aggregated(core bool, form string) apidiscoveryv2.APIGroupDisc
 		if len(list.Items) == 0 || list.Items[len(list.Items)-1].Name != v.Group {
 			list.Items = append(list.Items, apidiscoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: v.Group}})
 		}
-		told := apidiscoveryv2.APIVersionDiscovery{Version: v.Version, Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent}
+		entry := apidiscoveryv2.APIVersionDiscovery{Version: v.Version, Freshness: apidiscoveryv2.DiscoveryFreshnessCurrent}
 		if v.Stale {
-			told.Freshness = apidiscoveryv2.DiscoveryFreshnessStale
+			entry.Freshness = apidiscoveryv2.DiscoveryFreshnessStale
 		}
 		for i := range v.Resources {
-			told.Resources = append(told.Resources, v.Resources[i].aggregated())
+			entry.Resources = append(entry.Resources, v.Resources[i].aggregatedEntry())
 		}
 		last := &list.Items[len(list.Items)-1]
-		last.Versions = append(last.Versions, told)
+		last.Versions = append(last.Versions, entry)
 	}
 	return list
 }
 
-func (r *Resource) aggregated() apidiscoveryv2.APIResourceDiscovery {
+func (r *Resource) aggregatedEntry() apidiscoveryv2.APIResourceDiscovery {
 	kindOf := func(of *metav1.APIResource) *metav1.GroupVersionKind {
 		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil { // upstream omits the version for built-in kinds only
 			return (*metav1.GroupVersionKind)(new(r.Stored.GVK))
 		}
 		return &metav1.GroupVersionKind{Group: of.Group, Version: of.Version, Kind: of.Kind}
 	}
-	told := apidiscoveryv2.APIResourceDiscovery{Resource: r.Name, ResponseKind: kindOf(&r.APIResource),
+	entry := apidiscoveryv2.APIResourceDiscovery{Resource: r.Name, ResponseKind: kindOf(&r.APIResource),
 		Scope: apidiscoveryv2.ScopeCluster, SingularResource: r.SingularName, Verbs: r.Verbs, ShortNames: r.ShortNames,
 		Categories: r.Categories}
 	if r.Namespaced {
-		told.Scope = apidiscoveryv2.ScopeNamespace
+		entry.Scope = apidiscoveryv2.ScopeNamespace
 	}
 	for _, sub := range r.Subresources {
-		told.Subresources = append(told.Subresources, apidiscoveryv2.APISubresourceDiscovery{Subresource: sub.Name,
+		entry.Subresources = append(entry.Subresources, apidiscoveryv2.APISubresourceDiscovery{Subresource: sub.Name,
 			ResponseKind: kindOf(&sub), Verbs: sub.Verbs})
 	}
-	return told
+	return entry
 }

@@ -5,7 +5,7 @@ func Rows() map[string]string {
 	all := map[string]string{}
 	for name, rows := range table {
 		for field, r := range rows {
-			all[name+"."+field] = [...]string{"", "acts", "harmless", "warns"}[r.verdict]
+			all[name+"."+field] = [...]string{"", "acts", "harmless", "warns"}[r.support]
 		}
 	}
 	return all
@@ -16,8 +16,8 @@ func Reasons() map[string]string {
 	all := map[string]string{}
 	for name, rows := range table {
 		for field, r := range rows {
-			if r.verdict != acts {
-				all[name+"."+field] = r.why
+			if r.support != modeled {
+				all[name+"."+field] = r.reason
 			}
 		}
 	}

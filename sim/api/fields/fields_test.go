@@ -18,7 +18,7 @@ import (
 )
 
 // Every writable field of a modeled kind must have a table row, and every row must match a field.
-func TestEveryFieldIsSaidToActToBeHarmlessOrToWarn(t *testing.T) {
+func TestEveryFieldIsClassified(t *testing.T) {
 	rows := fields.Rows()
 	used := map[string]bool{}
 	seen := map[reflect.Type]bool{}
@@ -52,7 +52,7 @@ func TestEveryFieldIsSaidToActToBeHarmlessOrToWarn(t *testing.T) {
 		}
 	}
 	for _, r := range api.Resources() {
-		if r.Modelled {
+		if r.Modeled {
 			walk(reflect.TypeOf(r.New()))
 		}
 	}
@@ -62,19 +62,19 @@ func TestEveryFieldIsSaidToActToBeHarmlessOrToWarn(t *testing.T) {
 	}
 }
 
-func TestARowThatIsNotSimplyTrueSaysWhy(t *testing.T) {
+func TestEveryUnmodeledFieldHasReason(t *testing.T) {
 	for key, why := range fields.Reasons() { // any order: each row is checked independently
 		assert.NotEmpty(t, why, key)
 		assert.NotContains(t, why, "=", "%s: an option that is not one", key)
 	}
 }
 
-func read(t *testing.T, obj runtime.Object, text string) runtime.Object {
+func parseObject(t *testing.T, obj runtime.Object, text string) runtime.Object {
 	require.NoError(t, yaml.UnmarshalStrict([]byte(text), obj))
 	return obj
 }
 
-func told(obj runtime.Object, minor int) []string {
+func findingMessages(obj runtime.Object, minor int) []string {
 	var list []string
 	for _, f := range fields.Check(obj, minor) {
 		list = append(list, f.String())
@@ -82,8 +82,8 @@ func told(obj runtime.Object, minor int) []string {
 	return list
 }
 
-func TestWhatIsSetAndHasNoEffectIsTold(t *testing.T) {
-	pod := read(t, &corev1.Pod{}, `
+func TestIneffectiveFieldsAreReported(t *testing.T) {
+	pod := parseObject(t, &corev1.Pod{}, `
 spec:
   shareProcessNamespace: false
   securityContext: {runAsUser: 1000, sysctls: [{name: a, value: b}]}
@@ -95,18 +95,18 @@ spec:
 		"spec.initContainers[1].restartPolicy is not modelled: the restart policy of the pod decides",
 		"spec.containers[0].lifecycle.preStop.httpGet is not modelled: the hook takes no time and succeeds",
 		"spec.securityContext.sysctls is not modelled: the kubelet does not refuse a pod for those that are not safe",
-	}, told(pod, 36))
-	job := read(t, &batchv1.Job{}, "spec: {completionMode: NonIndexed, suspend: true, backoffLimit: 3}")
-	assert.Empty(t, told(job, 36))
-	job = read(t, &batchv1.Job{}, "spec: {completionMode: Indexed, completions: 2, managedBy: example.com/x}")
-	assert.Equal(t, []string{"spec.managedBy is not modelled: the Job controller acts all the same"}, told(job, 36))
-	service := read(t, &corev1.Service{}, "spec: {type: ClusterIP, sessionAffinity: None, ipFamilies: [IPv4]}")
-	assert.Empty(t, told(service, 36))
-	service = read(t, &corev1.Service{}, "spec: {type: LoadBalancer, ipFamilies: [IPv6, IPv4]}")
-	assert.Len(t, told(service, 36), 2)
+	}, findingMessages(pod, 36))
+	job := parseObject(t, &batchv1.Job{}, "spec: {completionMode: NonIndexed, suspend: true, backoffLimit: 3}")
+	assert.Empty(t, findingMessages(job, 36))
+	job = parseObject(t, &batchv1.Job{}, "spec: {completionMode: Indexed, completions: 2, managedBy: example.com/x}")
+	assert.Equal(t, []string{"spec.managedBy is not modelled: the Job controller acts all the same"}, findingMessages(job, 36))
+	service := parseObject(t, &corev1.Service{}, "spec: {type: ClusterIP, sessionAffinity: None, ipFamilies: [IPv4]}")
+	assert.Empty(t, findingMessages(service, 36))
+	service = parseObject(t, &corev1.Service{}, "spec: {type: LoadBalancer, ipFamilies: [IPv6, IPv4]}")
+	assert.Len(t, findingMessages(service, 36), 2)
 }
 
-func TestFieldsThatTheTypesLackAreNamed(t *testing.T) {
+func TestFieldsNewerThanGoTypesAreReported(t *testing.T) {
 	const text = `spec: {scheduling: {}, template: {spec: {containers: [{name: c, securityContext: {cgroupOptions: {}}}],
   scheduling: {}, volumes: [{name: v, emptyDir: {}, colour: red}]}}}`
 	decode := func(minor int) (found []string) {
@@ -124,24 +124,24 @@ func TestFieldsThatTheTypesLackAreNamed(t *testing.T) {
 	assert.Contains(t, decode(37), "spec.scheduling is unknown in v1.37: it came with v1.38")
 }
 
-func TestAReleaseKnowsTheFieldsThatItHas(t *testing.T) {
+func TestFieldSupportDependsOnRelease(t *testing.T) {
 	const text = "spec: {updateStrategy: {rollingUpdate: {maxSurge: 1}}}"
-	set := func() runtime.Object { return read(t, &appsv1.DaemonSet{}, text) }
+	set := func() runtime.Object { return parseObject(t, &appsv1.DaemonSet{}, text) }
 	const path = "spec.updateStrategy.rollingUpdate.maxSurge"
-	assert.Equal(t, []string{path + " is unknown in v1.20: it came with v1.21"}, told(set(), 20))
+	assert.Equal(t, []string{path + " is unknown in v1.20: it came with v1.21"}, findingMessages(set(), 20))
 	assert.Equal(t, []string{path + " has no effect: its feature is on from v1.22, and the API server of v1.21 drops it"},
-		told(set(), 21))
-	assert.Empty(t, told(set(), 22))
+		findingMessages(set(), 21))
+	assert.Empty(t, findingMessages(set(), 22))
 	dropped := set()
 	fields.Drop(dropped, 21)
 	assert.Nil(t, dropped.(*appsv1.DaemonSet).Spec.UpdateStrategy.RollingUpdate.MaxSurge)
 	kept := set()
 	fields.Drop(kept, 22)
 	assert.NotNil(t, kept.(*appsv1.DaemonSet).Spec.UpdateStrategy.RollingUpdate.MaxSurge)
-	sidecar := read(t, &corev1.Pod{}, "spec: {initContainers: [{name: i, restartPolicy: Always}]}").(*corev1.Pod)
+	sidecar := parseObject(t, &corev1.Pod{}, "spec: {initContainers: [{name: i, restartPolicy: Always}]}").(*corev1.Pod)
 	fields.Drop(sidecar, 28)
 	assert.Nil(t, sidecar.Spec.InitContainers[0].RestartPolicy, "sidecars are on from v1.29")
-	stop := read(t, &corev1.Pod{}, "spec: {containers: [{name: c, lifecycle: {stopSignal: SIGUSR1}}]}")
+	stop := parseObject(t, &corev1.Pod{}, "spec: {containers: [{name: c, lifecycle: {stopSignal: SIGUSR1}}]}")
 	assert.Equal(t, []string{"spec.containers[0].lifecycle.stopSignal has no effect: no release has its feature on, and " +
-		"the API server drops it"}, told(stop, 36))
+		"the API server drops it"}, findingMessages(stop, 36))
 }

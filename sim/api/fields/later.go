@@ -13,32 +13,32 @@ import (
 // generates it.
 //
 //go:embed later.txt
-var later string
+var laterFields string
 
 // CheckNewerField returns a finding if path names a field that obj's Go type lacks but a later release adds. Otherwise
 // it returns nil.
-func Later(obj runtime.Object, path string, minor int) *Finding {
+func CheckNewerField(obj runtime.Object, path string, minor int) *Finding {
 	t, steps := reflect.TypeOf(obj), strings.Split(path, ".")
 	for _, step := range steps[:len(steps)-1] {
 		name, _, _ := strings.Cut(step, "[")
-		t = typeOf(t, name)
+		t = fieldType(t, name)
 		if t == nil {
 			return nil
 		}
 	}
-	switch came := cameWith(element(t), steps[len(steps)-1]); {
+	switch came := introducedIn(elementType(t), steps[len(steps)-1]); {
 	case came == 0:
 		return nil
 	case minor < came:
-		return &Finding{path, Unknown, fmt.Sprintf("is unknown in %s: it came with %s", release(minor), release(came))}
+		return &Finding{path, Unknown, fmt.Sprintf("is unknown in %s: it came with %s", versionString(minor), versionString(came))}
 	default:
 		return &Finding{path, Unstored,
-			fmt.Sprintf("is not modelled: it came with %s, and ksim neither stores it nor acts on it", release(came))}
+			fmt.Sprintf("is not modelled: it came with %s, and ksim neither stores it nor acts on it", versionString(came))}
 	}
 }
 
 // elementType strips pointers and slices from t.
-func element(t reflect.Type) reflect.Type {
+func elementType(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
 	}
@@ -47,8 +47,8 @@ func element(t reflect.Type) reflect.Type {
 
 // fieldType returns the type of the named field, or the value type if t is a map. It returns nil if there is no such
 // field.
-func typeOf(t reflect.Type, name string) reflect.Type {
-	t = element(t)
+func fieldType(t reflect.Type, name string) reflect.Type {
+	t = elementType(t)
 	switch t.Kind() {
 	case reflect.Map:
 		return t.Elem()
@@ -64,19 +64,19 @@ func typeOf(t reflect.Type, name string) reflect.Type {
 
 // introducedIn returns the minor release that added the named field to t or to a type that t embeds, or 0 if it is not
 // listed in laterFields.
-func cameWith(t reflect.Type, name string) int {
+func introducedIn(t reflect.Type, name string) int {
 	if t.Kind() != reflect.Struct {
 		return 0
 	}
-	for line := range strings.Lines(later) {
+	for line := range strings.Lines(laterFields) {
 		if came, field, _ := strings.Cut(line, "\t"); field != "" &&
 			strings.HasSuffix(t.PkgPath()+"."+t.Name()+" "+name+"\n", "/"+field) {
-			return minor(came)
+			return parseMinor(came)
 		}
 	}
 	for i := range t.NumField() {
-		if _, inline, _ := nameOf(t.Field(i)); inline {
-			if came := cameWith(t.Field(i).Type, name); came > 0 {
+		if _, inline, _ := jsonName(t.Field(i)); inline {
+			if came := introducedIn(t.Field(i).Type, name); came > 0 {
 				return came
 			}
 		}

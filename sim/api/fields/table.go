@@ -7,33 +7,33 @@ import (
 )
 
 // supportLevel says how ksim treats a field.
-type verdict uint8
+type supportLevel uint8
 
 const (
-	acts     verdict = iota + 1 // ksim acts on the field; its nested fields have their own rows
-	harmless                    // irrelevant in a simulation, for example because containers run no code and images are not pulled
-	warns                       // ksim ignores the field and warns, because a real cluster would behave differently
+	modeled   supportLevel = iota + 1 // ksim acts on the field; its nested fields have their own rows
+	harmless                          // irrelevant in a simulation, for example because containers run no code and images are not pulled
+	unmodeled                         // ksim ignores the field and warns, because a real cluster would behave differently
 )
 
 // neverEnabled is the placeholder release for a feature that no release enables by default.
-const never = 1 << 30
+const neverEnabled = 1 << 30
 
 // row is the field table's entry for one field.
 type row struct {
-	verdict verdict
-	known   int      // first minor release whose API has the field; 0 means all
-	on      int      // first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
-	unless  []string // values that match what ksim does anyway and need no warning
-	why     string   // user-facing explanation of the behavior that is missing
+	support      supportLevel
+	addedMinor   int      // first minor release whose API has the field; 0 means all
+	enabledMinor int      // first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
+	noOpValues   []string // values that match what ksim does anyway and need no warning
+	reason       string   // user-facing explanation of the behavior that is missing
 }
 
 //go:embed table.txt
-var written string
+var tableText string
 
 // table maps a type name and a JSON field name to the field's row. The format is described in table.txt.
-var table = parse(written)
+var table = parseTable(tableText)
 
-func parse(text string) map[string]map[string]row {
+func parseTable(text string) map[string]map[string]row {
 	types := map[string]map[string]row{}
 	var current map[string]row
 	for line := range strings.Lines(text) {
@@ -56,28 +56,28 @@ func parseRow(words []string) row {
 		name, value, _ := strings.Cut(word, "=")
 		switch name {
 		case "acts":
-			r.verdict = acts
+			r.support = modeled
 		case "harmless":
-			r.verdict = harmless
+			r.support = harmless
 		case "warns":
-			r.verdict = warns
+			r.support = unmodeled
 		case "known":
-			r.known = minor(value)
+			r.addedMinor = parseMinor(value)
 		case "on":
-			r.on = minor(value)
+			r.enabledMinor = parseMinor(value)
 		case "unless":
-			r.unless = strings.Split(value, ",")
+			r.noOpValues = strings.Split(value, ",")
 		default:
-			r.why = strings.Join(words[i:], " ")
+			r.reason = strings.Join(words[i:], " ")
 			return r
 		}
 	}
 	return r
 }
 
-func minor(text string) int {
+func parseMinor(text string) int {
 	if text == "never" {
-		return never
+		return neverEnabled
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {

@@ -26,23 +26,23 @@ type converter struct {
 }
 
 // layoutVersion returns gv as a string if its field layout differs from that of the storage version, and "" otherwise.
-func (c *converter) shapeOf(gv schema.GroupVersion) string {
+func (c *converter) layoutVersion(gv schema.GroupVersion) string {
 	if gv.Empty() {
 		gv = c.resource.GVK.GroupVersion()
 	}
-	if c.resource.Definition == nil && convert.Reshapes(gv.String(), c.resource.GVK.Kind) {
+	if c.resource.Definition == nil && convert.NeedsConversion(gv.String(), c.resource.GVK.Kind) {
 		return gv.String()
 	}
 	return ""
 }
 
 func (c *converter) schemaOf(obj runtime.Object) typed.ParseableType {
-	shape := c.shapeOf(obj.GetObjectKind().GroupVersionKind().GroupVersion())
+	shape := c.layoutVersion(obj.GetObjectKind().GroupVersionKind().GroupVersion())
 	if _, made := c.schemas[shape]; !made {
 		r := c.resource
 		if shape != "" {
-			r = r.In(schema.FromAPIVersionAndKind(shape, "").GroupVersion())
-		} else if c.shapeOf(schema.GroupVersion{}) != "" {
+			r = r.WithVersion(schema.FromAPIVersionAndKind(shape, "").GroupVersion())
+		} else if c.layoutVersion(schema.GroupVersion{}) != "" {
 			r = c.stored
 		}
 		c.schemas[shape] = schemaOf(r, c.markers)
@@ -55,7 +55,7 @@ func (c *converter) ObjectToTyped(obj runtime.Object, options ...typed.Validatio
 	if u, ok := obj.(*unstructured.Unstructured); ok {
 		v, err := s.FromUnstructured(u.Object, options...)
 		if err != nil { // validate again in key order: the library's errors depend on map iteration order
-			_, err = typed.AsTyped(ordered{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
+			_, err = typed.AsTyped(orderedValue{value.NewValueInterface(u.Object)}, s.Schema, s.TypeRef, options...)
 		}
 		return v, err
 	}
@@ -73,16 +73,16 @@ func (c *converter) ConvertToVersion(obj runtime.Object, to runtime.GroupVersion
 		return obj, nil
 	}
 	obj = obj.DeepCopyObject()
-	if from, into := c.shapeOf(is.GroupVersion()), c.shapeOf(kind.GroupVersion()); from != into {
+	if from, into := c.layoutVersion(is.GroupVersion()), c.layoutVersion(kind.GroupVersion()); from != into {
 		raw, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 		if err != nil {
 			return nil, err
 		}
 		if from != "" {
-			convert.Shape(from, kind.Kind, raw)
+			convert.ToStorage(from, kind.Kind, raw)
 		}
 		if into != "" {
-			convert.Unshape(into, kind.Kind, raw)
+			convert.FromStorage(into, kind.Kind, raw)
 		}
 		obj = &unstructured.Unstructured{Object: raw}
 	}
@@ -105,20 +105,22 @@ func (c *converter) ConvertFieldLabel(schema.GroupVersionKind, string, string) (
 }
 
 // orderedValue wraps a value so that its maps are validated in key order.
-type ordered struct{ value.Value }
+type orderedValue struct{ value.Value }
 
 type orderedList struct{ value.List }
 
 type orderedMap struct{ value.Map }
 
-func (o ordered) AsListUsing(value.Allocator) value.List { return orderedList{o.AsList()} }
+func (o orderedValue) AsListUsing(value.Allocator) value.List { return orderedList{o.AsList()} }
 
-func (o ordered) AsMapUsing(value.Allocator) value.Map { return orderedMap{o.AsMap()} }
+func (o orderedValue) AsMapUsing(value.Allocator) value.Map { return orderedMap{o.AsMap()} }
 
 // Format prints the wrapped value, so that the wrapper does not appear in the library's error messages.
-func (o ordered) Format(f fmt.State, verb rune) { fmt.Fprintf(f, fmt.FormatString(f, verb), o.Value) }
+func (o orderedValue) Format(f fmt.State, verb rune) {
+	fmt.Fprintf(f, fmt.FormatString(f, verb), o.Value)
+}
 
-func (l orderedList) AtUsing(_ value.Allocator, i int) value.Value { return ordered{l.At(i)} }
+func (l orderedList) AtUsing(_ value.Allocator, i int) value.Value { return orderedValue{l.At(i)} }
 
 func (m orderedMap) IterateUsing(_ value.Allocator, visit func(string, value.Value) bool) bool {
 	var keys []string
@@ -128,7 +130,7 @@ func (m orderedMap) IterateUsing(_ value.Allocator, visit func(string, value.Val
 	})
 	slices.Sort(keys)
 	for _, key := range keys {
-		if v, _ := m.Get(key); !visit(key, ordered{v}) {
+		if v, _ := m.Get(key); !visit(key, orderedValue{v}) {
 			return false
 		}
 	}

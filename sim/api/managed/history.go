@@ -16,33 +16,33 @@ import (
 
 // history holds the recorded writes from which the managedFields of an untracked object are computed.
 type history struct {
-	notes   []note
+	writes  []recordedWrite
 	cleared bool // a write has explicitly cleared the object's managedFields
 }
 
 // recordedWrite is a write whose effect on managedFields has not been computed yet, together with the object it stored.
-type note struct {
+type recordedWrite struct {
 	*Write
 	stored api.Object
 }
 
 // maxRecordedWrites limits the history of one object. A heuristic: only a loop writes an object more often, and its
 // newer writes then displace its older ones.
-const maxNotes = 100
+const maxRecordedWrites = 100
 
 // Record adds a write to the history of an untracked object. It retains w and its objects.
-func (o *Owners) Note(w *Write, stored api.Object) {
+func (o *Owners) Record(w *Write, stored api.Object) {
 	h := o.histories[stored.GetUID()]
 	if h == nil {
 		h = &history{}
 		o.histories[stored.GetUID()] = h
 	}
-	h.notes = slices.DeleteFunc(h.notes, func(n note) bool { // drop the writes that an etcd restore has undone
+	h.writes = slices.DeleteFunc(h.writes, func(n recordedWrite) bool { // drop the writes that an etcd restore has undone
 		return w.Old != nil && api.Revision(n.stored) > api.Revision(w.Old)
 	})
-	h.notes = append(h.notes, note{w, stored})
-	if len(h.notes) > maxNotes {
-		h.notes = slices.Delete(h.notes, 1, 2)
+	h.writes = append(h.writes, recordedWrite{w, stored})
+	if len(h.writes) > maxRecordedWrites {
+		h.writes = slices.Delete(h.writes, 1, 2)
 	}
 }
 
@@ -55,7 +55,7 @@ func (o *Owners) Forget(obj api.Object) { delete(o.histories, obj.GetUID()) }
 
 // EntriesOf returns the managedFields of a stored object: its own if it is tracked, or else those computed from its
 // history.
-func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
+func (o *Owners) EntriesOf(r *api.Resource, obj api.Object) Entries {
 	h := o.histories[obj.GetUID()]
 	if h == nil {
 		h = &history{}
@@ -64,7 +64,7 @@ func (o *Owners) Of(r *api.Resource, obj api.Object) Entries {
 		return own
 	}
 	past := replay{owners: o, resource: r, time: obj.GetCreationTimestamp()}
-	for _, n := range h.notes {
+	for _, n := range h.writes {
 		if api.Revision(n.stored) > api.Revision(obj) {
 			break
 		}
@@ -94,16 +94,16 @@ func (r *replay) catchUp(later api.Object) {
 	if r.object != nil && r.object.GetResourceVersion() == later.GetResourceVersion() {
 		return
 	}
-	wanted := asWritten(later)
+	wanted := withoutServerFields(later)
 	if r.object == nil {
 		r.write(creatorOf(r.resource, later), "", asCreated(r.resource, wanted))
 	} else {
-		r.object = asWritten(r.object)
+		r.object = withoutServerFields(r.object)
 	}
 	if latest := latestTime(later); r.time.Before(&latest) {
 		r.time = latest
 	}
-	if !r.resource.HasSub("status") {
+	if !r.resource.HasSubresource("status") {
 		r.write(updaterOf(r.resource, later, ""), "", wanted)
 		return
 	}
@@ -187,7 +187,7 @@ func updaterOf(r *api.Resource, obj api.Object, subresource string) string {
 }
 
 // withoutServerFields returns a copy of obj without the fields that the API server sets itself, which have no manager.
-func asWritten(obj api.Object) api.Object {
+func withoutServerFields(obj api.Object) api.Object {
 	obj = obj.DeepCopyObject().(api.Object)
 	obj.SetDeletionTimestamp(nil)
 	obj.SetDeletionGracePeriodSeconds(nil)
@@ -195,13 +195,13 @@ func asWritten(obj api.Object) api.Object {
 	case *corev1.Namespace:
 		o.Spec.Finalizers, o.Status.Phase = nil, ""
 	case *corev1.Pod:
-		withoutAdmission(o)
+		stripAdmittedFields(o)
 	}
 	return obj
 }
 
 // stripAdmittedFields removes the pod fields that were added by admission, the create strategy and binding.
-func withoutAdmission(pod *corev1.Pod) {
+func stripAdmittedFields(pod *corev1.Pod) {
 	const token = "kube-api-access-"
 	spec := &pod.Spec
 	if pod.Annotations[corev1.MirrorPodAnnotationKey] == "" {
@@ -234,7 +234,7 @@ func withoutAdmission(pod *corev1.Pod) {
 
 // asCreated returns a copy of obj without the fields that are only set after creation.
 func asCreated(r *api.Resource, obj api.Object) api.Object {
-	if !r.HasSub("status") {
+	if !r.HasSubresource("status") {
 		return obj.DeepCopyObject().(api.Object)
 	}
 	created := withStatusOf(r.New(), obj)

@@ -59,12 +59,12 @@ type Write struct {
 func (o *Owners) Update(w *Write, before Entries) Entries {
 	next := w.New.DeepCopyObject().(api.Object)
 	api.SetDefaults(next)
-	w.Resource.Conform(next)
-	next, err := w.shown(next)
+	w.Resource.DefaultAndPrune(next)
+	next, err := w.toClientVersion(next)
 	if err != nil {
 		return before
 	}
-	result, err := o.run(w, before, next, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
+	result, err := o.runFieldManager(w, before, next, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Update(live, next, w.Manager)
 	})
 	if err != nil { // the object is invalid, and validation will report that with a better message
@@ -76,7 +76,7 @@ func (o *Owners) Update(w *Write, before Entries) Entries {
 // Apply merges the unstructured w.New into the object or its Scale. The result carries the managedFields of the whole
 // object. It returns a StatusError for conflicts or a wrong kind, and a plain error if w.New does not match the schema.
 func (o *Owners) Apply(w *Write, before Entries, force bool) (api.Object, error) {
-	result, err := o.run(w, before, nil, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
+	result, err := o.runFieldManager(w, before, nil, func(m *managedfields.FieldManager, live api.Object) (runtime.Object, error) {
 		return m.Apply(live, w.New, w.Manager, force)
 	})
 	if refusal, ok := errors.AsType[*apierrors.StatusError](err); ok && refusal.ErrStatus.Details != nil {
@@ -87,24 +87,24 @@ func (o *Owners) Apply(w *Write, before Entries, force bool) (api.Object, error)
 	if err != nil {
 		return nil, err
 	}
-	next := w.written().New()
-	if merged, ok := result.(*unstructured.Unstructured); ok && !isUntyped(next) {
+	next := w.bodyResource().New()
+	if merged, ok := result.(*unstructured.Unstructured); ok && !isUnstructured(next) {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(merged.Object, next); err != nil {
 			return nil, fmt.Errorf("failed to convert new object (%s/%s; %v) to proper version: unable to convert "+
-				"unstructured object to %[3]v: %v", w.New.GetNamespace(), w.New.GetName(), w.written().GVK, err)
+				"unstructured object to %[3]v: %v", w.New.GetNamespace(), w.New.GetName(), w.bodyResource().GVK, err)
 		}
 		return next, nil
 	}
 	return result, nil
 }
 
-func isUntyped(obj api.Object) bool {
+func isUnstructured(obj api.Object) bool {
 	_, untyped := obj.(*unstructured.Unstructured)
 	return untyped
 }
 
 // bodyResource returns the resource that describes the request body.
-func (w *Write) written() *api.Resource {
+func (w *Write) bodyResource() *api.Resource {
 	if w.Scale != nil {
 		return api.Scales()
 	}
@@ -115,18 +115,18 @@ func (w *Write) written() *api.Resource {
 }
 
 // toClientVersion converts obj to the client's API version.
-func (w *Write) shown(obj api.Object) (api.Object, error) {
+func (w *Write) toClientVersion(obj api.Object) (api.Object, error) {
 	if w.View == nil || w.Scale != nil {
 		return w.Resource.InVersion(obj), nil
 	}
-	return w.View.Show(obj)
+	return w.View.FromStorage(obj)
 }
 
 // runFieldManager invokes call with a field manager and a copy of the old object. It may modify next, which is nil for
 // an apply.
-func (o *Owners) run(w *Write, before Entries, next api.Object,
+func (o *Owners) runFieldManager(w *Write, before Entries, next api.Object,
 	call func(*managedfields.FieldManager, api.Object) (runtime.Object, error)) (api.Object, error) {
-	live := w.written().New()
+	live := w.bodyResource().New()
 	var scale *managedfields.ScaleHandler
 	var err error
 	if w.Scale != nil {
@@ -135,16 +135,16 @@ func (o *Owners) run(w *Write, before Entries, next api.Object,
 			return nil, err
 		}
 	} else if w.Old != nil {
-		if live, err = w.shown(w.Old.DeepCopyObject().(api.Object)); err != nil {
+		if live, err = w.toClientVersion(w.Old.DeepCopyObject().(api.Object)); err != nil {
 			return nil, err
 		}
 	}
-	clock := ranksOf(slices.Concat(before, w.New.GetManagedFields()))
+	clock := timeRanksOf(slices.Concat(before, w.New.GetManagedFields()))
 	if next != nil {
-		next.SetManagedFields(clock.hide(next.GetManagedFields()))
+		next.SetManagedFields(clock.encode(next.GetManagedFields()))
 	}
-	live.SetManagedFields(clock.hide(before))
-	made, err := call(o.manager(w, before), live)
+	live.SetManagedFields(clock.encode(before))
+	made, err := call(o.fieldManager(w, before), live)
 	if err != nil {
 		return nil, err
 	}
@@ -157,8 +157,8 @@ func (o *Owners) run(w *Write, before Entries, next api.Object,
 	return result, err
 }
 
-func (o *Owners) manager(w *Write, before Entries) *managedfields.FieldManager {
-	r := w.written()
+func (o *Owners) fieldManager(w *Write, before Entries) *managedfields.FieldManager {
+	r := w.bodyResource()
 	c := o.converters[r.GVK]
 	if c == nil || c.resource.Version != r.Version { // the CRD may have changed since the converter was cached
 		if o.markers == nil {
@@ -171,7 +171,7 @@ func (o *Owners) manager(w *Write, before Entries) *managedfields.FieldManager {
 	filters := map[fieldpath.APIVersion]fieldpath.Filter{}
 	if w.Scale == nil {
 		for _, name := range versionsOf(r, before) {
-			filters[fieldpath.APIVersion(name)] = ownable(w.Resource, w.Subresource)
+			filters[fieldpath.APIVersion(name)] = resetFieldsFilter(w.Resource, w.Subresource)
 		}
 	}
 	m, err := managedfields.NewDefaultCRDFieldManager(c, c, c, c, r.GVK, version, w.Subresource, filters)
@@ -192,14 +192,14 @@ func versionsOf(r *api.Resource, before Entries) []string {
 
 // resetFieldsFilter returns a filter that excludes the fields that a write to the subresource cannot change
 // (pkg/registry/*/strategy.go GetResetFields, v1.36).
-func ownable(r *api.Resource, subresource string) fieldpath.Filter {
+func resetFieldsFilter(r *api.Resource, subresource string) fieldpath.Filter {
 	var reset []string
 	switch {
 	case subresource == "ephemeralcontainers":
 		return fieldpath.NewIncludeMatcherFilter(fieldpath.MakePrefixMatcherOrDie("spec", "ephemeralContainers"))
 	case subresource == "approval":
 		reset = []string{"spec", "status.certificate"}
-	case subresource != "status" && r.HasSub("status"):
+	case subresource != "status" && r.HasSubresource("status"):
 		reset = []string{"status"}
 	case subresource != "status":
 	case r == api.Deployments:
@@ -235,44 +235,44 @@ func scaleHandler(r *api.Resource, entries Entries) *managedfields.ScaleHandler 
 // timeRanks hides virtual time from the managedfields library, which stamps the updated entry with the wall clock and
 // then compares all timestamps. Each existing timestamp is replaced by its rank, as a second in 1970, so the wall clock
 // is always the latest.
-type ranks []int64
+type timeRanks []int64
 
-func ranksOf(entries Entries) (r ranks) {
+func timeRanksOf(entries Entries) (r timeRanks) {
 	for _, e := range entries {
-		r = append(r, secondOf(e))
+		r = append(r, entryUnixTime(e))
 	}
 	slices.Sort(r)
 	return r
 }
 
-func secondOf(e metav1.ManagedFieldsEntry) int64 {
+func entryUnixTime(e metav1.ManagedFieldsEntry) int64 {
 	if e.Time == nil {
 		return 0
 	}
 	return e.Time.Unix()
 }
 
-func (r ranks) hide(entries Entries) Entries {
+func (r timeRanks) encode(entries Entries) Entries {
 	hidden := slices.Clone(entries)
 	for i, e := range hidden {
 		if e.Time != nil {
-			hidden[i].Time = new(metav1.Unix(int64(slices.Index(r, secondOf(e))+1), 0))
+			hidden[i].Time = new(metav1.Unix(int64(slices.Index(r, entryUnixTime(e))+1), 0))
 		}
 	}
 	return hidden
 }
 
 // restore reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
-func (r ranks) restore(entries Entries, now metav1.Time) Entries {
+func (r timeRanks) restore(entries Entries, now metav1.Time) Entries {
 	for i, e := range entries {
-		if rank := secondOf(e); rank > int64(len(r)) {
+		if rank := entryUnixTime(e); rank > int64(len(r)) {
 			entries[i].Time = &now
 		} else if rank > 0 {
 			entries[i].Time = new(metav1.NewTime(metav1.Unix(r[rank-1], 0).UTC()))
 		}
 	}
 	slices.SortFunc(entries, func(a, b metav1.ManagedFieldsEntry) int {
-		return cmp.Or(cmp.Compare(a.Operation, b.Operation), cmp.Compare(secondOf(a), secondOf(b)),
+		return cmp.Or(cmp.Compare(a.Operation, b.Operation), cmp.Compare(entryUnixTime(a), entryUnixTime(b)),
 			cmp.Compare(a.Manager, b.Manager), cmp.Compare(a.APIVersion, b.APIVersion),
 			cmp.Compare(a.Subresource, b.Subresource))
 	})

@@ -25,21 +25,21 @@ import (
 
 // untypedAtomic and untypedDeduced are structured-merge-diff's type names for arbitrary values. The first is owned as a
 // whole; the maps of the second are owned key by key.
-const anyWhole, anyByKey = "__untyped_atomic_", "__untyped_deduced_"
+const untypedAtomic, untypedDeduced = "__untyped_atomic_", "__untyped_deduced_"
 
 // schemaOf returns the structured-merge-diff schema of a resource.
 func schemaOf(r *api.Resource, table markers.Table) typed.ParseableType {
-	b := builder{table, slices.Clone(typed.DeducedParseableType.Schema.Types)}
+	b := schemaBuilder{table, slices.Clone(typed.DeducedParseableType.Schema.Types)}
 	var root smd.TypeRef
 	switch _, untyped := r.New().(*unstructured.Unstructured); {
 	case !untyped:
-		root = b.ofGo(reflect.TypeOf(r.New()), markers.Markers{})
+		root = b.fromGoType(reflect.TypeOf(r.New()), markers.Markers{})
 	case r.Definition == nil:
-		root = b.ofObject(untypedSchema())
+		root = b.fromCRDRoot(untypedSchema())
 	case r.Version.Schema == nil || r.Version.Schema.OpenAPIV3Schema == nil:
-		root = b.ofObject(&crd.Schema{PreserveUnknownFields: true})
+		root = b.fromCRDRoot(&crd.Schema{PreserveUnknownFields: true})
 	default:
-		root = b.ofObject(r.Version.Schema.OpenAPIV3Schema)
+		root = b.fromCRDRoot(r.Version.Schema.OpenAPIV3Schema)
 	}
 	return typed.ParseableType{TypeRef: root, Schema: &smd.Schema{Types: b.types}}
 }
@@ -58,16 +58,16 @@ func untypedSchema() *crd.Schema {
 }
 
 // schemaBuilder collects the named types of one structured-merge-diff schema.
-type builder struct {
+type schemaBuilder struct {
 	markers markers.Table
 	types   []smd.TypeDef
 }
 
-func named(name string) smd.TypeRef { return smd.TypeRef{NamedType: &name} }
+func namedRef(name string) smd.TypeRef { return smd.TypeRef{NamedType: &name} }
 
-func scalar(s smd.Scalar) smd.TypeRef { return smd.TypeRef{Inlined: smd.Atom{Scalar: &s}} }
+func scalarRef(s smd.Scalar) smd.TypeRef { return smd.TypeRef{Inlined: smd.Atom{Scalar: &s}} }
 
-func list(items smd.TypeRef, listType string, keys []string) smd.TypeRef {
+func listRef(items smd.TypeRef, listType string, keys []string) smd.TypeRef {
 	l := &smd.List{ElementType: items, ElementRelationship: smd.Atomic}
 	if listType == "map" || listType == "set" {
 		l.ElementRelationship, l.Keys = smd.Associative, keys
@@ -83,27 +83,27 @@ func relationship(mapType string) smd.ElementRelationship {
 }
 
 // fromGoType returns the schema of Go type t for a field with markers m.
-func (b *builder) ofGo(t reflect.Type, m markers.Markers) smd.TypeRef {
+func (b *schemaBuilder) fromGoType(t reflect.Type, m markers.Markers) smd.TypeRef {
 	switch kind := t.Kind(); {
 	case kind == reflect.Pointer:
-		return b.ofGo(t.Elem(), m)
+		return b.fromGoType(t.Elem(), m)
 	case t == reflect.TypeFor[runtime.RawExtension]() || t == reflect.TypeFor[metav1.FieldsV1]():
-		return named(anyWhole)
-	case reflect.PointerTo(t).Implements(marshaler): // custom JSON types such as times, quantities and IntOrString
-		return scalar(smd.Untyped)
+		return namedRef(untypedAtomic)
+	case reflect.PointerTo(t).Implements(marshalerType): // custom JSON types such as times, quantities and IntOrString
+		return scalarRef(smd.Untyped)
 	case kind == reflect.String, kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return scalar(smd.String)
+		return scalarRef(smd.String)
 	case kind == reflect.Bool:
-		return scalar(smd.Boolean)
+		return scalarRef(smd.Boolean)
 	case kind == reflect.Slice:
-		return list(b.ofGo(t.Elem(), markers.Markers{}), m.ListType, m.ListMapKeys)
+		return listRef(b.fromGoType(t.Elem(), markers.Markers{}), m.ListType, m.ListMapKeys)
 	case kind == reflect.Map:
-		return smd.TypeRef{Inlined: smd.Atom{Map: &smd.Map{ElementType: b.ofGo(t.Elem(), markers.Markers{}),
+		return smd.TypeRef{Inlined: smd.Atom{Map: &smd.Map{ElementType: b.fromGoType(t.Elem(), markers.Markers{}),
 			ElementRelationship: relationship(m.MapType)}}}
 	case kind != reflect.Struct:
-		return scalar(smd.Numeric)
+		return scalarRef(smd.Numeric)
 	}
-	ref := named(t.PkgPath() + "." + t.Name())
+	ref := namedRef(t.PkgPath() + "." + t.Name())
 	if m.MapType != "" {
 		ref.ElementRelationship = new(relationship(m.MapType))
 	}
@@ -112,13 +112,13 @@ func (b *builder) ofGo(t reflect.Type, m markers.Markers) smd.TypeRef {
 		b.types = append(b.types, smd.TypeDef{Name: *ref.NamedType, Atom: smd.Atom{Map: structure}})
 		structure.Fields = b.fieldsOf(t)
 		if structure.Fields == nil {
-			structure.ElementType = named(anyByKey)
+			structure.ElementType = namedRef(untypedDeduced)
 		}
 	}
 	return ref
 }
 
-func (b *builder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
+func (b *schemaBuilder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
 	for f := range t.Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" && f.Anonymous {
@@ -131,7 +131,7 @@ func (b *builder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
 		if m.ListType == "" && strings.Contains(f.Tag.Get("patchStrategy"), "merge") {
 			m.ListType, m.ListMapKeys = "map", strings.Fields(f.Tag.Get("patchMergeKey"))
 		}
-		field := smd.StructField{Name: name, Type: b.ofGo(f.Type, m)}
+		field := smd.StructField{Name: name, Type: b.fromGoType(f.Type, m)}
 		err := json.Unmarshal([]byte(cmp.Or(m.Default, "null")), &field.Default)
 		sim.Assert(err == nil, "the default of %s in %s is JSON: %v", name, t, err)
 		fields = append(fields, field)
@@ -141,39 +141,39 @@ func (b *builder) fieldsOf(t reflect.Type) (fields []smd.StructField) {
 
 // fromCRDRoot returns the schema of a whole custom resource, which has apiVersion, kind and metadata regardless of its
 // CRD.
-func (b *builder) ofObject(s *crd.Schema) smd.TypeRef {
+func (b *schemaBuilder) fromCRDRoot(s *crd.Schema) smd.TypeRef {
 	object := *s
 	object.Type, object.EmbeddedResource = "object", true
-	return b.ofCustom(&object, false)
+	return b.fromCRDSchema(&object, false)
 }
 
 // fromCRDSchema converts one node of a CRD schema. open is true if an ancestor preserves unknown fields.
-func (b *builder) ofCustom(s *crd.Schema, open bool) smd.TypeRef {
+func (b *schemaBuilder) fromCRDSchema(s *crd.Schema, open bool) smd.TypeRef {
 	if s == nil {
-		return named(anyWhole)
+		return namedRef(untypedAtomic)
 	}
 	open = open || s.PreserveUnknownFields
 	switch s.Type {
 	case "integer", "number":
-		return scalar(smd.Numeric)
+		return scalarRef(smd.Numeric)
 	case "boolean":
-		return scalar(smd.Boolean)
+		return scalarRef(smd.Boolean)
 	case "string":
 		if s.Format == "" || s.Format == "byte" {
-			return scalar(smd.String)
+			return scalarRef(smd.String)
 		}
-		return scalar(smd.Untyped)
+		return scalarRef(smd.Untyped)
 	case "array":
-		return list(b.ofCustom(s.Items, open), s.ListType, s.ListMapKeys)
+		return listRef(b.fromCRDSchema(s.Items, open), s.ListType, s.ListMapKeys)
 	case "object":
 		return smd.TypeRef{Inlined: smd.Atom{Map: b.mapOf(s, open)}}
 	}
-	anything := list(named(anyWhole), "", nil)
+	anything := listRef(namedRef(untypedAtomic), "", nil)
 	anything.Inlined.Scalar, anything.Inlined.Map = new(smd.Untyped), b.mapOf(s, open)
 	return anything
 }
 
-func (b *builder) mapOf(s *crd.Schema, open bool) *smd.Map {
+func (b *schemaBuilder) mapOf(s *crd.Schema, open bool) *smd.Map {
 	m := &smd.Map{ElementRelationship: relationship(s.MapType)}
 	if s.EmbeddedResource {
 		m.Fields = b.fieldsOf(reflect.TypeFor[metav1.PartialObjectMetadata]())
@@ -181,16 +181,16 @@ func (b *builder) mapOf(s *crd.Schema, open bool) *smd.Map {
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		given := slices.ContainsFunc(m.Fields, func(f smd.StructField) bool { return f.Name == name })
 		if p := s.Properties[name]; p != nil && !given {
-			field := smd.StructField{Name: name, Type: b.ofCustom(p, open), Default: p.Default}
+			field := smd.StructField{Name: name, Type: b.fromCRDSchema(p, open), Default: p.Default}
 			field.Type.Nullable = p.Nullable
 			m.Fields = append(m.Fields, field)
 		}
 	}
 	switch more := s.AdditionalProperties; {
 	case more != nil && more.Schema != nil:
-		m.ElementType = b.ofCustom(more.Schema, open)
+		m.ElementType = b.fromCRDSchema(more.Schema, open)
 	case more != nil && more.Allows, more == nil && (open || len(m.Fields) == 0):
-		m.ElementType = named(anyByKey)
+		m.ElementType = namedRef(untypedDeduced)
 	}
 	return m
 }

@@ -18,18 +18,18 @@ import (
 // and one for everything else, and ignores additional managers and secondary list keys.
 //
 // It caches its results per type and per group of similar objects.
-type Sizes struct {
-	owned  map[reflect.Type]*ownedType
-	shapes map[shape]int
+type SizeEstimator struct {
+	types map[reflect.Type]*ownedType
+	cache map[sizeCacheKey]int
 }
 
 // NewSizeEstimator returns an empty SizeEstimator for one simulation.
-func NewSizes() *Sizes {
-	return &Sizes{owned: map[reflect.Type]*ownedType{}, shapes: map[shape]int{}}
+func NewSizeEstimator() *SizeEstimator {
+	return &SizeEstimator{types: map[reflect.Type]*ownedType{}, cache: map[sizeCacheKey]int{}}
 }
 
 // sizeCacheKey groups objects that are assumed to have the same fields, so that only one of them is measured.
-type shape struct {
+type sizeCacheKey struct {
 	kind   reflect.Type
 	length int
 	writer string
@@ -37,20 +37,20 @@ type shape struct {
 
 // Estimate returns how many bytes managedFields would add to the stored object. Objects with the same type, writer and
 // encoded length are assumed to have the same fields.
-func (c *Sizes) Of(obj api.Object, value []byte, writer string) int {
-	if isUntyped(obj) || len(obj.GetManagedFields()) > 0 {
+func (c *SizeEstimator) Estimate(obj api.Object, value []byte, writer string) int {
+	if isUnstructured(obj) || len(obj.GetManagedFields()) > 0 {
 		return 0
 	}
-	of := shape{reflect.TypeOf(obj), len(value), writer}
-	size, known := c.shapes[of]
+	key := sizeCacheKey{reflect.TypeOf(obj), len(value), writer}
+	size, known := c.cache[key]
 	if !known {
-		size = c.of(obj, writer)
-		c.shapes[of] = size
+		size = c.compute(obj, writer)
+		c.cache[key] = size
 	}
 	return size
 }
 
-func (c *Sizes) of(obj api.Object, writer string) int {
+func (c *SizeEstimator) compute(obj api.Object, writer string) int {
 	v := reflect.ValueOf(obj).Elem()
 	apiVersion := obj.GetObjectKind().GroupVersionKind().GroupVersion().String()
 	rest, status := 0, 0
@@ -87,32 +87,32 @@ func entrySize(fields int, manager, apiVersion, subresource string) int {
 // ownedType describes the ownable fields of a Go struct type. An atomic type is owned as a whole, so its fields are not
 // listed in a field set.
 type ownedType struct {
-	whole  bool
-	fields []ownedField
+	isAtomic bool
+	fields   []ownedField
 }
 
 // ownedField describes how a struct field appears in a field set.
 type ownedField struct {
-	index    int
-	name     string
-	key      string     // the merge key of a list whose items are owned individually
-	required bool       // the field is serialized even when empty
-	set      bool       // the field is a list of scalars that are owned individually
-	of       *ownedType // the field's struct type, cached on first use
+	index      int
+	name       string
+	key        string     // the merge key of a list whose items are owned individually
+	required   bool       // the field is serialized even when empty
+	isSet      bool       // the field is a list of scalars that are owned individually
+	structType *ownedType // the field's struct type, cached on first use
 }
 
 // unownedMetadata lists the metadata fields that never have a manager (fieldmanager/stripmeta.go).
-var unowned = map[string]bool{"name": true, "namespace": true, "uid": true, "resourceVersion": true, "generation": true,
+var unownedMetadata = map[string]bool{"name": true, "namespace": true, "uid": true, "resourceVersion": true, "generation": true,
 	"creationTimestamp": true, "selfLink": true, "managedFields": true}
 
 var (
-	marshaler  = reflect.TypeFor[json.Marshaler]()
-	objectMeta = reflect.TypeFor[metav1.ObjectMeta]()
-	typeMeta   = reflect.TypeFor[metav1.TypeMeta]()
+	marshalerType  = reflect.TypeFor[json.Marshaler]()
+	objectMetaType = reflect.TypeFor[metav1.ObjectMeta]()
+	typeMetaType   = reflect.TypeFor[metav1.TypeMeta]()
 )
 
 // atomicTypes lists the types that are owned as a whole (structType=atomic in k8s.io/api and apimachinery, v0.36).
-var atomic = map[reflect.Type]bool{
+var atomicTypes = map[reflect.Type]bool{
 	reflect.TypeFor[metav1.OwnerReference]():        true,
 	reflect.TypeFor[metav1.LabelSelector]():         true,
 	reflect.TypeFor[corev1.ObjectReference]():       true,
@@ -125,15 +125,15 @@ var atomic = map[reflect.Type]bool{
 	reflect.TypeFor[corev1.NodeSelectorTerm]():      true,
 }
 
-func (c *Sizes) typeOf(t reflect.Type) *ownedType {
-	if known := c.owned[t]; known != nil {
+func (c *SizeEstimator) typeOf(t reflect.Type) *ownedType {
+	if known := c.types[t]; known != nil {
 		return known
 	}
-	owned := &ownedType{whole: atomic[t] || t.Implements(marshaler) || reflect.PointerTo(t).Implements(marshaler)}
+	owned := &ownedType{isAtomic: atomicTypes[t] || t.Implements(marshalerType) || reflect.PointerTo(t).Implements(marshalerType)}
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if f.Type == typeMeta || name == "-" || t == objectMeta && unowned[name] {
+		if f.Type == typeMetaType || name == "-" || t == objectMetaType && unownedMetadata[name] {
 			continue
 		}
 		merged := strings.Contains(f.Tag.Get("patchStrategy"), "merge")
@@ -141,12 +141,12 @@ func (c *Sizes) typeOf(t reflect.Type) *ownedType {
 		owned.fields = append(owned.fields,
 			ownedField{i, name, key, !strings.Contains(options, "omitempty"), merged && key == "", nil})
 	}
-	c.owned[t] = owned
+	c.types[t] = owned
 	return owned
 }
 
 // fieldSize returns the length of a field's "f:name":{...} entry including the comma, or 0 if the field is absent.
-func (c *Sizes) fieldSize(f *ownedField, v reflect.Value) int {
+func (c *SizeEstimator) fieldSize(f *ownedField, v reflect.Value) int {
 	if f.name == "" { // an embedded struct contributes its fields to the enclosing struct
 		return c.structSize(f, v)
 	}
@@ -156,12 +156,12 @@ func (c *Sizes) fieldSize(f *ownedField, v reflect.Value) int {
 	return len(`"f:":{},`) + len(f.name) + c.contentSize(f, v)
 }
 
-func (c *Sizes) structSize(f *ownedField, v reflect.Value) (size int) {
-	if f.of == nil {
-		f.of = c.typeOf(v.Type())
+func (c *SizeEstimator) structSize(f *ownedField, v reflect.Value) (size int) {
+	if f.structType == nil {
+		f.structType = c.typeOf(v.Type())
 	}
-	t := f.of
-	if t.whole {
+	t := f.structType
+	if t.isAtomic {
 		return 0
 	}
 	for i := range t.fields {
@@ -170,10 +170,10 @@ func (c *Sizes) structSize(f *ownedField, v reflect.Value) (size int) {
 	return size
 }
 
-const itself = len(`".":{},`)
+const selfEntrySize = len(`".":{},`)
 
 // contentSize returns the length of the text between the braces of a field's entry.
-func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
+func (c *SizeEstimator) contentSize(f *ownedField, v reflect.Value) (size int) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		if v.IsNil() || v.Elem().Kind() != reflect.Struct {
@@ -181,7 +181,7 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 		}
 		size = c.structSize(f, v.Elem())
 		if size > 0 {
-			size += itself
+			size += selfEntrySize
 		}
 	case reflect.Struct:
 		return c.structSize(f, v)
@@ -190,7 +190,7 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 			size += len(`"f:":{},`) + key.Len()
 		}
 		if size > 0 {
-			size += itself
+			size += selfEntrySize
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
@@ -198,21 +198,21 @@ func (c *Sizes) contentSize(f *ownedField, v reflect.Value) (size int) {
 			case f.key != "" && item.Kind() == reflect.Struct:
 				size += len(`"k:{\"\":}":{},`) + len(f.key) + c.keySize(f.key, item)
 				if n := c.structSize(f, item); n > 0 {
-					size += itself + n
+					size += selfEntrySize + n
 				}
-			case f.set && item.Kind() == reflect.String:
+			case f.isSet && item.Kind() == reflect.String:
 				size += len(`"v:\"\"":{},`) + item.Len()
 			}
 		}
 		if size > 0 {
-			size += itself
+			size += selfEntrySize
 		}
 	}
 	return size
 }
 
 // keySize returns the length of a list item's merge key value.
-func (c *Sizes) keySize(key string, item reflect.Value) int {
+func (c *SizeEstimator) keySize(key string, item reflect.Value) int {
 	for _, f := range c.typeOf(item.Type()).fields {
 		if f.name == key {
 			v := item.Field(f.index)

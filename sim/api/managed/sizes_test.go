@@ -10,14 +10,14 @@ import (
 )
 
 // The estimate must match the size of the entry that a real API server wrote for a kubelet's Lease.
-func TestManagedFieldsSizeIsThatOfTheEntry(t *testing.T) {
+func TestSizeEstimateMatchesRealEntry(t *testing.T) {
 	now := metav1.NowMicro()
 	lease := &coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"},
 		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", OwnerReferences: []metav1.OwnerReference{
 			{APIVersion: "v1", Kind: "Node", Name: "worker-1", UID: "58d37e9c-8fd6-4d40-8d64-0f5fb84d8a8d"}}},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
 			RenewTime: &now}}
-	size := NewSizes().Of(lease, nil, "kubelet")
+	size := NewSizeEstimator().Estimate(lease, nil, "kubelet")
 	before := lease.Size()
 	at := metav1.Now()
 	lease.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "kubelet", Operation: "Update", Time: &at,

@@ -18,7 +18,7 @@ import (
 // markersText has one line per type or field: its name followed by the fields of Markers, separated by tabs.
 //
 //go:embed markers.txt
-var written string
+var markersText string
 
 // Markers holds the markers of a type or field. An empty value means that the marker is not set.
 type Markers struct {
@@ -34,7 +34,7 @@ type Table map[string]Markers
 // Read parses the embedded marker table. Callers should cache the result.
 func Read() Table {
 	table := Table{}
-	for line := range strings.Lines(written) {
+	for line := range strings.Lines(markersText) {
 		var columns [5]string
 		copy(columns[:], strings.Split(strings.TrimSpace(line), "\t"))
 		keys := strings.FieldsFunc(columns[2], func(r rune) bool { return r == ',' })
@@ -44,26 +44,26 @@ func Read() Table {
 }
 
 // OfType returns the markers of a struct type.
-func (table Table) OfType(t reflect.Type) Markers { return table[nameOf(t)] }
+func (table Table) OfType(t reflect.Type) Markers { return table[tableKey(t)] }
 
 // OfField returns the markers of the field with the given JSON name. t must be the struct that declares the field, not
 // one that embeds it. A non-pointer scalar without omitempty defaults to its zero value even without a marker.
 func (table Table) OfField(t reflect.Type, name string) Markers {
-	m := table[nameOf(t)+"."+name]
+	m := table[tableKey(t)+"."+name]
 	for f := range t.Fields() {
 		if m.Default == "" && f.Tag.Get("json") == name {
-			m.Default = zeroOf(f.Type.Kind())
+			m.Default = zeroValueJSON(f.Type.Kind())
 		}
 	}
 	return m
 }
 
-func nameOf(t reflect.Type) string {
+func tableKey(t reflect.Type) string {
 	path := strings.TrimPrefix(t.PkgPath(), "k8s.io/apimachinery/pkg/apis/")
 	return strings.TrimPrefix(path, "k8s.io/api/") + "." + t.Name()
 }
 
-func zeroOf(kind reflect.Kind) string {
+func zeroValueJSON(kind reflect.Kind) string {
 	switch kind {
 	case reflect.String:
 		return `""`

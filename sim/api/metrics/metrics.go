@@ -25,7 +25,7 @@ const (
 	Group        = "metrics.k8s.io"
 	GroupVersion = Group + "/v1beta1"
 	APIService   = "v1beta1." + Group
-	root         = "/apis/" + GroupVersion + "/"
+	pathPrefix   = "/apis/" + GroupVersion + "/"
 )
 
 // Metrics is a PodMetrics or NodeMetrics object (k8s.io/metrics pkg/apis/metrics/v1beta1). It holds the average CPU
@@ -63,7 +63,7 @@ type Query struct {
 
 // Parse parses a request path. ok is false if the path does not belong to the metrics API.
 func Parse(path string) (q Query, ok bool) {
-	rest, ok := strings.CutPrefix(path, root)
+	rest, ok := strings.CutPrefix(path, pathPrefix)
 	if !ok {
 		return q, false
 	}
@@ -91,7 +91,7 @@ func (q Query) GroupResource() schema.GroupResource {
 }
 
 func (q Query) path() string {
-	path := root
+	path := pathPrefix
 	if q.Namespace != "" {
 		path += "namespaces/" + q.Namespace + "/"
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // legacyCountNames maps resources to the object count quota names that predate the count/ prefix.
-var aliases = map[schema.GroupResource]corev1.ResourceName{
+var legacyCountNames = map[schema.GroupResource]corev1.ResourceName{
 	api.ConfigMaps.GroupResource(): corev1.ResourceConfigMaps, api.Secrets.GroupResource(): corev1.ResourceSecrets,
 	api.ResourceQuotas.GroupResource():         corev1.ResourceQuotas,
 	api.ReplicationControllers.GroupResource(): corev1.ResourceReplicationControllers,
@@ -30,7 +30,7 @@ var aliases = map[schema.GroupResource]corev1.ResourceName{
 	api.PersistentVolumeClaims.GroupResource(): corev1.ResourcePersistentVolumeClaims,
 }
 
-var podNames = []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceCPU, corev1.ResourceMemory,
+var podResourceNames = []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceCPU, corev1.ResourceMemory,
 	corev1.ResourceEphemeralStorage, corev1.ResourceRequestsCPU, corev1.ResourceRequestsMemory,
 	corev1.ResourceRequestsEphemeralStorage, corev1.ResourceLimitsCPU, corev1.ResourceLimitsMemory,
 	corev1.ResourceLimitsEphemeralStorage}
@@ -39,13 +39,13 @@ var podNames = []corev1.ResourceName{corev1.ResourcePods, corev1.ResourceCPU, co
 // MatchingResources).
 func Tracks(r *api.Resource, name corev1.ResourceName) bool {
 	kind, text := r.GroupResource(), string(name)
-	if text == countPrefix+kind.String() || aliases[kind] == name {
+	if text == countPrefix+kind.String() || legacyCountNames[kind] == name {
 		return true
 	}
 	switch r {
 	case api.Pods:
 		extended, request := strings.CutPrefix(text, requestPrefix)
-		return slices.Contains(podNames, name) || request && strings.Contains(extended, "/")
+		return slices.Contains(podResourceNames, name) || request && strings.Contains(extended, "/")
 	case api.Services:
 		return name == corev1.ResourceServicesNodePorts || name == corev1.ResourceServicesLoadBalancers
 	case api.PersistentVolumeClaims:
@@ -129,14 +129,14 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	one := *resource.NewQuantity(1, resource.DecimalSI)
 	kind := r.GroupResource()
 	use := corev1.ResourceList{corev1.ResourceName(countPrefix + kind.String()): one}
-	if alias := aliases[kind]; alias != "" {
+	if alias := legacyCountNames[kind]; alias != "" {
 		use[alias] = one
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		if Charged(o, now) {
+		if IsCharged(o, now) {
 			use[corev1.ResourcePods] = one
-			rename(use, Total(&o.Spec, Requests), Total(&o.Spec, Limits))
+			addComputeUsage(use, Total(&o.Spec, Requests), Total(&o.Spec, Limits))
 		}
 	case *corev1.Service:
 		ports := 0
@@ -167,7 +167,7 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 
 // IsCharged reports whether a pod counts toward quota: it is not terminal and not past its deletion grace period
 // (upstream's QuotaV1Pod).
-func Charged(pod *corev1.Pod, now time.Time) bool {
+func IsCharged(pod *corev1.Pod, now time.Time) bool {
 	if pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded {
 		return false
 	}
@@ -177,7 +177,7 @@ func Charged(pod *corev1.Pod, now time.Time) bool {
 }
 
 // addComputeUsage adds requests and limits to use under their quota names, such as requests.cpu.
-func rename(use, requests, limits corev1.ResourceList) {
+func addComputeUsage(use, requests, limits corev1.ResourceList) {
 	for key, value := range requests { // any order: entries are copied into another map
 		switch {
 		case key == corev1.ResourceCPU || key == corev1.ResourceMemory || key == corev1.ResourceEphemeralStorage:
@@ -195,29 +195,29 @@ func rename(use, requests, limits corev1.ResourceList) {
 
 // MissingResources returns, sorted, the resources that a quota requires on every container but some containers omit, as
 // in "limits.cpu for: web". Only CPU and memory are required (upstream's podEvaluator.Constraints).
-func Unsaid(pod *corev1.Pod, names []corev1.ResourceName) []string {
+func MissingResources(pod *corev1.Pod, names []corev1.ResourceName) []string {
 	if r := pod.Spec.Resources; r != nil && len(r.Requests)+len(r.Limits) > 0 {
 		return nil
 	}
-	var unsaid []string
+	var missing []string
 	for _, wanted := range names {
 		what := strings.TrimPrefix(strings.TrimPrefix(string(wanted), requestPrefix), "limits.")
 		if what != string(corev1.ResourceCPU) && what != string(corev1.ResourceMemory) {
 			continue
 		}
-		var who []string
+		var containers []string
 		for _, c := range slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers) {
 			use := corev1.ResourceList{}
-			rename(use, c.Resources.Requests, c.Resources.Limits)
+			addComputeUsage(use, c.Resources.Requests, c.Resources.Limits)
 			if _, said := use[wanted]; !said {
-				who = append(who, c.Name)
+				containers = append(containers, c.Name)
 			}
 		}
-		slices.Sort(who)
-		if len(who) > 0 {
-			unsaid = append(unsaid, string(wanted)+" for: "+strings.Join(who, ","))
+		slices.Sort(containers)
+		if len(containers) > 0 {
+			missing = append(missing, string(wanted)+" for: "+strings.Join(containers, ","))
 		}
 	}
-	slices.Sort(unsaid)
-	return unsaid
+	slices.Sort(missing)
+	return missing
 }

@@ -17,28 +17,28 @@ func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limit
 // Total returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak
 // needed by any init container, unless pod-level resources override it (component-helpers resource/helpers.go
 // PodRequests, PodLimits, v0.36). It omits pod overhead, which RuntimeClasses do not add in ksim.
-func Total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
+func Total(spec *corev1.PodSpec, selectList func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}
 	least := corev1.ResourceList{}
 	for i := range spec.Containers {
-		Add(sum, of(&spec.Containers[i].Resources))
+		Add(sum, selectList(&spec.Containers[i].Resources))
 	}
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			Add(sum, of(&c.Resources))
-			Add(sidecars, of(&c.Resources))
-			raise(least, sidecars)
+			Add(sum, selectList(&c.Resources))
+			Add(sidecars, selectList(&c.Resources))
+			raiseToAtLeast(least, sidecars)
 			continue
 		}
 		now := maps.Clone(sidecars)
-		Add(now, of(&c.Resources))
-		raise(least, now)
+		Add(now, selectList(&c.Resources))
+		raiseToAtLeast(least, now)
 	}
-	raise(sum, least)
+	raiseToAtLeast(sum, least)
 	if spec.Resources != nil {
-		maps.Copy(sum, of(spec.Resources))
+		maps.Copy(sum, selectList(spec.Resources))
 	}
 	return sum
 }
@@ -52,7 +52,7 @@ func Add(to, more corev1.ResourceList) {
 	}
 }
 
-func raise(to, least corev1.ResourceList) {
+func raiseToAtLeast(to, least corev1.ResourceList) {
 	for name, value := range least { // any order: each resource is updated independently
 		if q, has := to[name]; !has || value.Cmp(q) > 0 {
 			to[name] = value

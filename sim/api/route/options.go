@@ -17,9 +17,9 @@ import (
 
 // parseOptions fills in the request options from the URL query. Delete options can also be in the body, so the caller
 // parses those.
-func (r *Route) options(q *api.Request, release *api.Release) (err error) {
+func (r *Route) parseOptions(q *api.Request, release *api.Release) (err error) {
 	if text := r.Query.Get("timeout"); text != "" {
-		if q.Within, err = time.ParseDuration(text); err != nil {
+		if q.Timeout, err = time.ParseDuration(text); err != nil {
 			return apierrors.NewBadRequest("invalid timeout specified in the request URL - " + err.Error())
 		}
 	}
@@ -27,14 +27,14 @@ func (r *Route) options(q *api.Request, release *api.Release) (err error) {
 	case api.Get:
 		q.ResourceVersion = r.Query.Get("resourceVersion")
 	case api.List, api.Watch, api.DeleteCollection:
-		return r.listOptions(q, release)
+		return r.parseListOptions(q, release)
 	case api.Create, api.Update, api.Patch:
 		o := metav1.CreateOptions{DryRun: r.Query["dryRun"], FieldManager: r.Query.Get("fieldManager"),
 			FieldValidation: r.Query.Get("fieldValidation")}
 		q.DryRun = len(o.DryRun) > 0
 		q.FieldManager = o.FieldManager
 		q.FieldValidation = o.FieldValidation
-		q.Force = r.Is("force")
+		q.Force = r.BoolParam("force")
 		switch {
 		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // feature gate ServerSideFieldValidation
 			q.FieldValidation = ""
@@ -47,7 +47,7 @@ func (r *Route) options(q *api.Request, release *api.Release) (err error) {
 	return nil
 }
 
-func (r *Route) listOptions(q *api.Request, release *api.Release) error {
+func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 	var written metav1.ListOptions
 	var o internalversion.ListOptions
 	err := metav1.Convert_url_Values_To_v1_ListOptions(&r.Query, &written, nil)
@@ -73,15 +73,15 @@ func (r *Route) listOptions(q *api.Request, release *api.Release) error {
 		q.SkipInitialEvents = !ptr.Deref(o.SendInitialEvents, true)
 		q.TimeoutSeconds = ptr.Deref(o.TimeoutSeconds, 0)
 		q.Limit = 0
-		q.Within = 0
+		q.Timeout = 0
 	}
 	return nil
 }
 
 // InvalidOptions returns an Invalid error for an options kind such as ListOptions, or nil if errs is empty.
-func InvalidOptions(kind string, wrong field.ErrorList) error {
-	if len(wrong) == 0 {
+func InvalidOptions(kind string, errs field.ErrorList) error {
+	if len(errs) == 0 {
 		return nil
 	}
-	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: kind}, "", wrong)
+	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: kind}, "", errs)
 }

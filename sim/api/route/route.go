@@ -30,7 +30,7 @@ type Route struct {
 	schema.GroupVersionResource
 	Verb                         api.Verb // "" if the HTTP method maps to no verb for this path
 	Namespace, Name, Subresource string
-	Below                        string // the rest of the path after the subresource, as in a proxy request
+	Subpath                      string // the rest of the path after the subresource, as in a proxy request
 }
 
 // Parse parses an HTTP method and a URL path with its query. It returns a 400 error for a malformed URL.
@@ -59,7 +59,7 @@ func Parse(method, text string) (*Route, error) {
 		r.Namespace, parts = parts[1], parts[2:]
 	}
 	if len(parts) > 3 {
-		r.Below = strings.Join(parts[3:], "/")
+		r.Subpath = strings.Join(parts[3:], "/")
 	}
 	parts = append(parts, "", "")
 	r.Resource = parts[0]
@@ -72,7 +72,7 @@ func Parse(method, text string) (*Route, error) {
 func (r *Route) verb(watch bool) api.Verb {
 	one := r.Name != ""
 	switch get := r.Method == "GET"; {
-	case get && (watch || !one && r.Is("watch")):
+	case get && (watch || !one && r.BoolParam("watch")):
 		return api.Watch
 	case watch:
 		return ""
@@ -95,7 +95,7 @@ func (r *Route) verb(watch bool) api.Verb {
 }
 
 // BoolParam reports whether a boolean query parameter is true (apimachinery pkg/runtime/conversion.go).
-func (r *Route) Is(name string) bool {
+func (r *Route) BoolParam(name string) bool {
 	return r.Query.Has(name) && r.Query.Get(name) != "0" && !strings.EqualFold(r.Query.Get(name), "false")
 }
 
@@ -121,7 +121,7 @@ func (r *Route) Mapping(release *api.Release, custom []*api.Resource) *api.Mappi
 // Request builds an API request for res with the query options and no body. It returns a 404 error for a path that the
 // resource does not serve, 405 for an unsupported method, and 400 or 422 for invalid options.
 func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, error) {
-	if !res.HasSub(r.Subresource) || r.Below != "" && r.Subresource != "proxy" ||
+	if !res.HasSubresource(r.Subresource) || r.Subpath != "" && r.Subresource != "proxy" ||
 		!res.Namespaced && r.Namespace != "" || res.Namespaced && r.Namespace == "" && r.Name != "" {
 		return nil, NotFound()
 	}
@@ -131,17 +131,17 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 		_, rest, _ = strings.Cut(rest, "/proxy") // "/proxy" is searched for after the resource, since the name may also start with "proxy"
 		q.Path = "/" + strings.TrimPrefix(rest, "/")
 	}
-	if !r.allowed(res) {
+	if !r.isVerbAllowed(res) {
 		return nil, NotAllowed()
 	}
 	if wrong := content.IsPathSegmentName(r.Name); len(wrong) > 0 {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("Name parameter invalid: %q: %s", r.Name, strings.Join(wrong, ", ")))
 	}
-	return q, r.options(q, release)
+	return q, r.parseOptions(q, release)
 }
 
 // isVerbAllowed reports whether the route's path supports its verb.
-func (r *Route) allowed(res *api.Resource) bool {
+func (r *Route) isVerbAllowed(res *api.Resource) bool {
 	switch r.Subresource {
 	case "":
 	case "exec", "attach", "portforward":

@@ -26,7 +26,7 @@ import (
 	"ksim/sim/api/crd"
 )
 
-func modesCell(modes []corev1.PersistentVolumeAccessMode) string {
+func accessModesCell(modes []corev1.PersistentVolumeAccessMode) string {
 	short := map[corev1.PersistentVolumeAccessMode]string{corev1.ReadWriteOnce: "RWO", corev1.ReadOnlyMany: "ROX",
 		corev1.ReadWriteMany: "RWX", corev1.ReadWriteOncePod: "RWOP"}
 	var list []string
@@ -58,7 +58,7 @@ func claimCells(obj api.Object, now time.Time) []string {
 	capacity, modes := "", ""
 	if c.Spec.VolumeName != "" {
 		storage := c.Status.Capacity[corev1.ResourceStorage]
-		capacity, modes = storage.String(), modesCell(c.Status.AccessModes)
+		capacity, modes = storage.String(), accessModesCell(c.Status.AccessModes)
 	}
 	return []string{c.Name, phaseCell(c, c.Status.Phase), c.Spec.VolumeName, capacity, modes,
 		api.ClassNameOf(c), pointerCell(c.Spec.VolumeAttributesClassName, "<unset>"), age(c, now),
@@ -72,7 +72,7 @@ func volumeCells(obj api.Object, now time.Time) []string {
 		claim = r.Namespace + "/" + r.Name
 	}
 	storage := v.Spec.Capacity[corev1.ResourceStorage]
-	return []string{v.Name, storage.String(), modesCell(v.Spec.AccessModes),
+	return []string{v.Name, storage.String(), accessModesCell(v.Spec.AccessModes),
 		string(v.Spec.PersistentVolumeReclaimPolicy), phaseCell(v, v.Status.Phase), claim, api.ClassOfVolume(v),
 		pointerCell(v.Spec.VolumeAttributesClassName, "<unset>"), v.Status.Reason, age(v, now),
 		pointerCell(v.Spec.VolumeMode, "<unset>")}
@@ -104,7 +104,7 @@ func autoscalerCells(obj api.Object, now time.Time, minor int) []string {
 			m.External != nil && m.External.Target.AverageValue != nil {
 			average = " (avg)"
 		}
-		now, _, target := Metric(h, i)
+		now, _, target := FormatMetric(h, i)
 		targets = append(targets, name+now+"/"+target+average)
 	}
 	text := strings.Join(targets[:min(2, len(targets))], ", ")
@@ -113,15 +113,15 @@ func autoscalerCells(obj api.Object, now time.Time, minor int) []string {
 	}
 	least := "<unset>"
 	if h.Spec.MinReplicas != nil {
-		least = count(*h.Spec.MinReplicas)
+		least = formatInt32(*h.Spec.MinReplicas)
 	}
 	return []string{h.Name, h.Spec.ScaleTargetRef.Kind + "/" + h.Spec.ScaleTargetRef.Name, orNoneCell(text), least,
-		count(h.Spec.MaxReplicas), count(h.Status.CurrentReplicas), age(h, now)}
+		formatInt32(h.Spec.MaxReplicas), formatInt32(h.Status.CurrentReplicas), age(h, now)}
 }
 
 // FormatMetric formats the current value and the target of an HPA's i-th metric. If the value is a percentage, amount
 // is the corresponding average quantity.
-func Metric(h *autoscalingv2.HorizontalPodAutoscaler, i int) (now, amount, target string) {
+func FormatMetric(h *autoscalingv2.HorizontalPodAutoscaler, i int) (now, amount, target string) {
 	var wanted autoscalingv2.MetricTarget
 	switch m := &h.Spec.Metrics[i]; {
 	case m.Resource != nil:
@@ -158,7 +158,7 @@ func Metric(h *autoscalingv2.HorizontalPodAutoscaler, i int) (now, amount, targe
 	return fmt.Sprintf("%d%%", *is.AverageUtilization), now, fmt.Sprintf("%d%%", *wanted.AverageUtilization)
 }
 
-func bindingCells(obj api.Object, now time.Time) []string {
+func roleBindingCells(obj api.Object, now time.Time) []string {
 	var ref rbacv1.RoleRef
 	var subjects []rbacv1.Subject
 	switch b := obj.(type) {
@@ -184,7 +184,7 @@ func bindingCells(obj api.Object, now time.Time) []string {
 
 func priorityClassCells(obj api.Object, now time.Time) []string {
 	c := obj.(*schedulingv1.PriorityClass)
-	return []string{c.Name, count(c.Value), strconv.FormatBool(c.GlobalDefault), age(c, now),
+	return []string{c.Name, formatInt32(c.Value), strconv.FormatBool(c.GlobalDefault), age(c, now),
 		pointerCell(c.PreemptionPolicy, "")}
 }
 
@@ -198,7 +198,7 @@ func controllerRevisionCells(obj api.Object, now time.Time) []string {
 	return []string{r.Name, controller, strconv.FormatInt(r.Revision, 10), age(r, now)}
 }
 
-func addressCells(obj api.Object, now time.Time) []string {
+func ipAddressCells(obj api.Object, now time.Time) []string {
 	parent := "<none>"
 	if r := obj.(*networkingv1.IPAddress).Spec.ParentRef; r != nil {
 		parent = r.Resource
@@ -216,20 +216,20 @@ func addressCells(obj api.Object, now time.Time) []string {
 // customTable returns the table of a custom resource (apiextensions-apiserver
 // pkg/registry/customresource/tableconvertor, v0.36). It has NAME followed by the CRD's printer columns, or by AGE if
 // there are none.
-func customTable(asked []crd.Column, objects []api.Object, now time.Time) *metav1.Table {
-	if len(asked) == 0 {
-		asked = []crd.Column{{Name: "Age", Type: "date", JSONPath: ".metadata.creationTimestamp",
-			Description: defined("Age").Description}}
+func customTable(printerColumns []crd.Column, objects []api.Object, now time.Time) *metav1.Table {
+	if len(printerColumns) == 0 {
+		printerColumns = []crd.Column{{Name: "Age", Type: "date", JSONPath: ".metadata.creationTimestamp",
+			Description: stringColumn("Age").Description}}
 	}
-	t := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{defined("Name")}, Rows: []metav1.TableRow{}}
-	for _, c := range asked {
+	t := &metav1.Table{ColumnDefinitions: []metav1.TableColumnDefinition{stringColumn("Name")}, Rows: []metav1.TableRow{}}
+	for _, c := range printerColumns {
 		t.ColumnDefinitions = append(t.ColumnDefinitions, metav1.TableColumnDefinition{Name: c.Name, Type: c.Type,
 			Format: c.Format, Priority: c.Priority,
 			Description: cmp.Or(c.Description, "Custom resource definition column (in JSONPath format): "+c.JSONPath)})
 	}
 	for _, obj := range objects {
 		row := metav1.TableRow{Cells: []any{obj.GetName()}, Object: runtime.RawExtension{Object: obj}}
-		for _, c := range asked {
+		for _, c := range printerColumns {
 			var cell any
 			if found := crd.Lookup(obj.(*unstructured.Unstructured).Object, c.JSONPath); len(found) > 0 {
 				cell = customCell(c.Type, found[0], now)
@@ -253,7 +253,7 @@ func customCell(kind string, value any, now time.Time) any {
 		if err != nil {
 			return "<invalid>"
 		}
-		return since(metav1.NewTime(at), now)
+		return formatAgeSince(metav1.NewTime(at), now)
 	case kind == "string" && !isText:
 		encoded, _ := json.Marshal(value) // cannot fail: the value was parsed from JSON
 		return string(encoded)

@@ -52,52 +52,52 @@ func (t table) without(absent bool, names ...string) table {
 }
 
 // secondaryTable returns the table of a resource that tableOf does not handle itself.
-func furtherTable(res *api.Resource, minor int) table {
+func secondaryTable(res *api.Resource, minor int) table {
 	const bindings = "Name Role Age|Users Groups ServiceAccounts"
 	switch res {
 	case api.ComponentStatuses:
-		return columns("Name Status Message Error", componentStatusCells)
+		return newTable("Name Status Message Error", componentStatusCells)
 	case api.Jobs:
-		return columns("Name Status Completions Duration Age|Containers Images Selector", jobCells).
+		return newTable("Name Status Completions Duration Age|Containers Images Selector", jobCells).
 			without(minor < 30, "Status")
 	case api.CronJobs:
-		return columns("Name Schedule Timezone Suspend:bool Active:int Last_Schedule Age"+workload, cronJobCells).
+		return newTable("Name Schedule Timezone Suspend:bool Active:int Last_Schedule Age"+workloadWideColumns, cronJobCells).
 			without(minor < 30, "Timezone")
 	case api.PodDisruptionBudgets:
-		return columns("Name Min_Available Max_Unavailable Allowed_Disruptions:int Age", budgetCells)
+		return newTable("Name Min_Available Max_Unavailable Allowed_Disruptions:int Age", pdbCells)
 	case api.ReplicationControllers:
-		return columns("Name Desired:int Current:int Ready:int Age|Containers Images Selector", replicationControllerCells)
+		return newTable("Name Desired:int Current:int Ready:int Age|Containers Images Selector", replicationControllerCells)
 	case api.Ingresses:
-		return columns("Name Class Hosts Address Ports Age", ingressCells).without(minor < 18, "Class")
+		return newTable("Name Class Hosts Address Ports Age", ingressCells).without(minor < 18, "Class")
 	case api.IngressClasses:
-		return columns("Name Controller Parameters Age", ingressClassCells)
+		return newTable("Name Controller Parameters Age", ingressClassCells)
 	case api.NetworkPolicies:
-		return columns("Name Pod-Selector Age", networkPolicyCells)
+		return newTable("Name Pod-Selector Age", networkPolicyCells)
 	case api.Endpoints:
-		return columns("Name Endpoints Age", endpointsCells)
+		return newTable("Name Endpoints Age", endpointsCells)
 	case api.EndpointSlices:
-		return columns("Name AddressType Ports Endpoints Age", sliceCells)
+		return newTable("Name AddressType Ports Endpoints Age", endpointSliceCells)
 	case api.PersistentVolumeClaims:
-		return columns("Name Status Volume Capacity Access_Modes StorageClass VolumeAttributesClass Age|VolumeMode",
+		return newTable("Name Status Volume Capacity Access_Modes StorageClass VolumeAttributesClass Age|VolumeMode",
 			claimCells).without(minor < 30, "VolumeAttributesClass").without(minor < 15, "VolumeMode")
 	case api.PersistentVolumes:
-		return columns("Name Capacity Access_Modes Reclaim_Policy Status Claim StorageClass VolumeAttributesClass Reason "+
+		return newTable("Name Capacity Access_Modes Reclaim_Policy Status Claim StorageClass VolumeAttributesClass Reason "+
 			"Age|VolumeMode", volumeCells).without(minor < 30, "VolumeAttributesClass").without(minor < 15, "VolumeMode")
 	case api.StorageClasses:
-		return columns("Name Provisioner ReclaimPolicy VolumeBindingMode AllowVolumeExpansion# Age", storageClassCells).
+		return newTable("Name Provisioner ReclaimPolicy VolumeBindingMode AllowVolumeExpansion# Age", storageClassCells).
 			without(minor < 17, "ReclaimPolicy", "VolumeBindingMode", "AllowVolumeExpansion")
 	case api.HorizontalPodAutoscalers:
-		return columns("Name Reference Targets MinPods MaxPods# Replicas# Age",
+		return newTable("Name Reference Targets MinPods MaxPods# Replicas# Age",
 			func(obj api.Object, now time.Time) []string { return autoscalerCells(obj, now, minor) })
 	case api.RoleBindings, api.ClusterRoleBindings:
-		return columns(bindings, bindingCells)
+		return newTable(bindings, roleBindingCells)
 	case api.Secrets:
-		return columns("Name Type Data# Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Type Data# Age", func(obj api.Object, now time.Time) []string {
 			s := obj.(*corev1.Secret)
 			return []string{s.Name, string(s.Type), strconv.Itoa(len(s.Data)), age(s, now)}
 		})
 	case api.ServiceAccounts:
-		return columns("Name Secrets# Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Secrets# Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*corev1.ServiceAccount).Secrets)), age(obj, now)}
 		}).without(minor >= 35, "Secrets")
 	}
@@ -108,39 +108,39 @@ func rareTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.ResourceQuotas:
 		if minor >= 33 {
-			return columns("Name Request Limit Age", quotaCells)
+			return newTable("Name Request Limit Age", quotaCells)
 		}
-		return columns("Name Age Request Limit", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Age Request Limit", func(obj api.Object, now time.Time) []string {
 			today := quotaCells(obj, now)
 			return []string{today[0], today[3], today[1], today[2]}
 		}).without(minor < 13, "Request", "Limit")
 	case api.PriorityClasses:
-		return columns("Name Value:int Global-Default:bool Age PreemptionPolicy", priorityClassCells).
+		return newTable("Name Value:int Global-Default:bool Age PreemptionPolicy", priorityClassCells).
 			without(minor < 32, "PreemptionPolicy").without(minor < 13, "Value", "Global-Default")
 	case api.IPAddresses:
-		return columns("Name ParentRef Age", addressCells)
+		return newTable("Name ParentRef Age", ipAddressCells)
 	case api.CertificateSigningRequests:
-		return columns("Name Age SignerName Requestor RequestedDuration Condition", signingRequestCells).
+		return newTable("Name Age SignerName Requestor RequestedDuration Condition", signingRequestCells).
 			without(minor < 18, "SignerName").without(minor < 22, "RequestedDuration")
 	case api.RuntimeClasses:
-		return columns("Name Handler Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Handler Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), obj.(*nodev1.RuntimeClass).Handler, age(obj, now)}
 		})
 	case api.ControllerRevisions:
-		return columns("Name Controller Revision# Age", controllerRevisionCells)
+		return newTable("Name Controller Revision# Age", controllerRevisionCells)
 	case api.MutatingWebhookConfigurations:
-		return columns("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
 			n := len(obj.(*admissionv1.MutatingWebhookConfiguration).Webhooks)
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
 	case api.ValidatingWebhookConfigurations:
-		return columns("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Webhooks:int Age", func(obj api.Object, now time.Time) []string {
 			n := len(obj.(*admissionv1.ValidatingWebhookConfiguration).Webhooks)
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
 	case api.Roles, api.ClusterRoles, api.LimitRanges, api.CustomResourceDefinitions, api.CSIStorageCapacities:
 		if minor >= 18 {
-			return columns("Name Created_At:date", func(obj api.Object, _ time.Time) []string {
+			return newTable("Name Created_At:date", func(obj api.Object, _ time.Time) []string {
 				return []string{obj.GetName(), obj.GetCreationTimestamp().UTC().Format(time.RFC3339)}
 			})
 		}
@@ -194,7 +194,7 @@ func cronJobCells(obj api.Object, now time.Time) []string {
 	c := obj.(*batchv1.CronJob)
 	last, zone := "<none>", "<none>"
 	if t := c.Status.LastScheduleTime; t != nil {
-		last = since(*t, now)
+		last = formatAgeSince(*t, now)
 	}
 	if c.Spec.TimeZone != nil {
 		zone = *c.Spec.TimeZone
@@ -214,7 +214,7 @@ func boolCell(b *bool) string {
 	return "False"
 }
 
-func budgetCells(obj api.Object, now time.Time) []string {
+func pdbCells(obj api.Object, now time.Time) []string {
 	b := obj.(*policyv1.PodDisruptionBudget)
 	least, most := "N/A", "N/A"
 	if b.Spec.MinAvailable != nil {
@@ -223,7 +223,7 @@ func budgetCells(obj api.Object, now time.Time) []string {
 	if b.Spec.MaxUnavailable != nil {
 		most = b.Spec.MaxUnavailable.String()
 	}
-	return []string{b.Name, least, most, count(b.Status.DisruptionsAllowed), age(b, now)}
+	return []string{b.Name, least, most, formatInt32(b.Status.DisruptionsAllowed), age(b, now)}
 }
 
 func replicationControllerCells(obj api.Object, now time.Time) []string {
@@ -232,12 +232,12 @@ func replicationControllerCells(obj api.Object, now time.Time) []string {
 	if rc.Spec.Template != nil {
 		names, images = templateCells(&rc.Spec.Template.Spec)
 	}
-	return []string{rc.Name, count(ptr.Deref(rc.Spec.Replicas, 0)), count(rc.Status.Replicas),
-		count(rc.Status.ReadyReplicas), age(rc, now), names, images, labels.FormatLabels(rc.Spec.Selector)}
+	return []string{rc.Name, formatInt32(ptr.Deref(rc.Spec.Replicas, 0)), formatInt32(rc.Status.Replicas),
+		formatInt32(rc.Status.ReadyReplicas), age(rc, now), names, images, labels.FormatLabels(rc.Spec.Selector)}
 }
 
 // joinFirstThree joins the first three items of list and appends the number of remaining items.
-func first(list []string) string {
+func joinFirstThree(list []string) string {
 	const shown = 3
 	if len(list) <= shown {
 		return strings.Join(list, ",")
@@ -267,7 +267,7 @@ func ingressCells(obj api.Object, now time.Time) []string {
 	for _, a := range i.Status.LoadBalancer.Ingress {
 		addresses = append(addresses, a.IP+a.Hostname)
 	}
-	return []string{i.Name, class, first(hosts), strings.Join(addresses, ","), ports, age(i, now)}
+	return []string{i.Name, class, joinFirstThree(hosts), strings.Join(addresses, ","), ports, age(i, now)}
 }
 
 func ingressClassCells(obj api.Object, now time.Time) []string {
@@ -309,10 +309,10 @@ func endpointsCells(obj api.Object, now time.Time) []string {
 	if len(e.Subsets) == 0 {
 		list = []string{"<none>"}
 	}
-	return []string{e.Name, first(list), age(e, now)}
+	return []string{e.Name, joinFirstThree(list), age(e, now)}
 }
 
-func sliceCells(obj api.Object, now time.Time) []string {
+func endpointSliceCells(obj api.Object, now time.Time) []string {
 	s := obj.(*discoveryv1.EndpointSlice)
 	var ports, addresses []string
 	for _, p := range s.Ports {
@@ -328,7 +328,7 @@ func sliceCells(obj api.Object, now time.Time) []string {
 	for _, e := range s.Endpoints {
 		addresses = append(addresses, e.Addresses...)
 	}
-	return []string{s.Name, string(s.AddressType), unsetCell(first(ports)), unsetCell(first(addresses)), age(s, now)}
+	return []string{s.Name, string(s.AddressType), unsetCell(joinFirstThree(ports)), unsetCell(joinFirstThree(addresses)), age(s, now)}
 }
 
 func unsetCell(text string) string {

@@ -20,16 +20,16 @@ import (
 func oldTable(res *api.Resource, minor int) (table, bool) {
 	switch {
 	case res == api.Deployments && minor < 13:
-		return columns("Name Desired# Current# Up-to-date# Available# Age"+workload, oldDeploymentCells), true
+		return newTable("Name Desired# Current# Up-to-date# Available# Age"+workloadWideColumns, oldDeploymentCells), true
 	case res == api.StatefulSets && minor < 13:
-		return columns("Name Desired# Current# Age|Containers Images", oldStatefulSetCells), true
+		return newTable("Name Desired# Current# Age|Containers Images", oldStatefulSetCells), true
 	case res == api.Jobs && minor < 12:
-		return columns("Name Desired Successful:int Age"+workload, oldJobCells), true
+		return newTable("Name Desired Successful:int Age"+workloadWideColumns, oldJobCells), true
 	case res == api.Events && minor < 12:
-		return columns("Last_Seen First_Seen Count# Name Kind Subobject Type Reason Source Message",
+		return newTable("Last_Seen First_Seen Count# Name Kind Subobject Type Reason Source Message",
 			oldEventCells(7, 8, 9, -1, 4, 1, 2, 5, 6)), true
 	case res == api.Events && minor < 14:
-		return columns("Last_Seen Type Reason Kind|Source|Message|Subobject First_Seen Count# Name",
+		return newTable("Last_Seen Type Reason Kind|Source|Message|Subobject First_Seen Count# Name",
 			oldEventCells(1, 2, -1, 5, 6, 4, 7, 8, 9)), true
 	}
 	return table{}, false
@@ -37,12 +37,12 @@ func oldTable(res *api.Resource, minor int) (table, bool) {
 
 func oldDeploymentCells(obj api.Object, now time.Time) []string {
 	d, today := obj.(*appsv1.Deployment), deploymentCells(obj, now)
-	return append([]string{d.Name, count(ptr.Deref(d.Spec.Replicas, 0)), count(d.Status.Replicas)}, today[2:]...)
+	return append([]string{d.Name, formatInt32(ptr.Deref(d.Spec.Replicas, 0)), formatInt32(d.Status.Replicas)}, today[2:]...)
 }
 
 func oldStatefulSetCells(obj api.Object, now time.Time) []string {
 	s, today := obj.(*appsv1.StatefulSet), statefulSetCells(obj, now)
-	return append([]string{s.Name, count(ptr.Deref(s.Spec.Replicas, 0)), count(s.Status.Replicas)}, today[2:]...)
+	return append([]string{s.Name, formatInt32(ptr.Deref(s.Spec.Replicas, 0)), formatInt32(s.Status.Replicas)}, today[2:]...)
 }
 
 func oldJobCells(obj api.Object, now time.Time) []string {
@@ -52,7 +52,7 @@ func oldJobCells(obj api.Object, now time.Time) []string {
 		desired = strconv.Itoa(int(*n))
 	}
 	names, images := templateCells(&j.Spec.Template.Spec)
-	return []string{j.Name, desired, count(j.Status.Succeeded), age(j, now), names, images,
+	return []string{j.Name, desired, formatInt32(j.Status.Succeeded), age(j, now), names, images,
 		metav1.FormatLabelSelector(j.Spec.Selector)}
 }
 

@@ -22,10 +22,10 @@ type podState struct {
 }
 
 func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
-	s := stateOf(pod, minor)
+	s := podStateOf(pod, minor)
 	restarts := strconv.Itoa(int(s.restarts))
 	if s.restarts != 0 && !s.lastRestart.IsZero() && minor >= 22 {
-		restarts = fmt.Sprintf("%d (%s ago)", s.restarts, since(s.lastRestart, now))
+		restarts = fmt.Sprintf("%d (%s ago)", s.restarts, formatAgeSince(s.lastRestart, now))
 	}
 	gates := "<none>"
 	if all := pod.Spec.ReadinessGates; len(all) > 0 {
@@ -42,7 +42,7 @@ func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
 }
 
 // PodStatus returns the STATUS column that kubectl shows for a pod in the newest release.
-func PodStatus(pod *corev1.Pod) string { return stateOf(pod, api.NewestMinor).reason }
+func PodStatus(pod *corev1.Pod) string { return podStateOf(pod, api.NewestMinor).reason }
 
 func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -50,7 +50,7 @@ func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	})
 }
 
-func stateOf(pod *corev1.Pod, minor int) *podState {
+func podStateOf(pod *corev1.Pod, minor int) *podState {
 	s := &podState{pod: pod, reason: string(pod.Status.Phase), containers: len(pod.Spec.Containers)}
 	if pod.Status.Reason != "" {
 		s.reason = pod.Status.Reason
@@ -68,14 +68,14 @@ func stateOf(pod *corev1.Pod, minor int) *podState {
 			s.containers++
 		}
 	}
-	if initialized := s.initContainers(sidecars); initialized || hasCondition(pod, corev1.PodInitialized) {
+	if initialized := s.scanInitContainers(sidecars); initialized || hasCondition(pod, corev1.PodInitialized) {
 		s.restarts, s.lastRestart = 0, metav1.Time{}
 		for i := range pod.Status.InitContainerStatuses {
 			if c := &pod.Status.InitContainerStatuses[i]; sidecars[c.Name] {
-				s.restarted(c)
+				s.addRestarts(c)
 			}
 		}
-		s.mainContainers()
+		s.scanContainers()
 	}
 	ended := pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 	switch {
@@ -87,7 +87,7 @@ func stateOf(pod *corev1.Pod, minor int) *podState {
 	return s
 }
 
-func (s *podState) restarted(c *corev1.ContainerStatus) {
+func (s *podState) addRestarts(c *corev1.ContainerStatus) {
 	s.restarts += c.RestartCount
 	if end := c.LastTerminationState.Terminated; end != nil && s.lastRestart.Before(&end.FinishedAt) {
 		s.lastRestart = end.FinishedAt
@@ -95,10 +95,10 @@ func (s *podState) restarted(c *corev1.ContainerStatus) {
 }
 
 // scanInitContainers adds the init container statuses to s and reports whether initialization is complete.
-func (s *podState) initContainers(sidecars map[string]bool) bool {
+func (s *podState) scanInitContainers(sidecars map[string]bool) bool {
 	for i := range s.pod.Status.InitContainerStatuses {
 		c := &s.pod.Status.InitContainerStatuses[i]
-		s.restarted(c)
+		s.addRestarts(c)
 		ended, waiting := c.State.Terminated, c.State.Waiting
 		switch {
 		case ended != nil && ended.ExitCode == 0:
@@ -109,7 +109,7 @@ func (s *podState) initContainers(sidecars map[string]bool) bool {
 			}
 			continue
 		case ended != nil:
-			s.reason = "Init:" + endReason(ended)
+			s.reason = "Init:" + terminationReason(ended)
 		case waiting != nil && waiting.Reason != "" && waiting.Reason != "PodInitializing":
 			s.reason = "Init:" + waiting.Reason
 		default:
@@ -120,7 +120,7 @@ func (s *podState) initContainers(sidecars map[string]bool) bool {
 	return true
 }
 
-func endReason(end *corev1.ContainerStateTerminated) string {
+func terminationReason(end *corev1.ContainerStateTerminated) string {
 	switch {
 	case end.Reason != "":
 		return end.Reason
@@ -130,16 +130,16 @@ func endReason(end *corev1.ContainerStateTerminated) string {
 	return fmt.Sprintf("ExitCode:%d", end.ExitCode)
 }
 
-func (s *podState) mainContainers() {
+func (s *podState) scanContainers() {
 	running, failure := false, ""
 	for i := len(s.pod.Status.ContainerStatuses) - 1; i >= 0; i-- {
 		c := &s.pod.Status.ContainerStatuses[i]
-		s.restarted(c)
+		s.addRestarts(c)
 		switch {
 		case c.State.Waiting != nil && c.State.Waiting.Reason != "":
 			s.reason = c.State.Waiting.Reason
 		case c.State.Terminated != nil:
-			s.reason = endReason(c.State.Terminated)
+			s.reason = terminationReason(c.State.Terminated)
 			if c.State.Terminated.ExitCode != 0 {
 				failure = s.reason
 			}

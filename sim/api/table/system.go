@@ -23,21 +23,21 @@ import (
 func systemTable(res *api.Resource, minor int) table {
 	switch res {
 	case api.PodTemplates:
-		return columns("Name Containers Images Pod_Labels", podTemplateCells)
+		return newTable("Name Containers Images Pod_Labels", podTemplateCells)
 	case api.VolumeAttachments:
 		if minor >= 15 {
-			return columns("Name Attacher PV Node Attached:bool Age", attachmentCells)
+			return newTable("Name Attacher PV Node Attached:bool Age", attachmentCells)
 		}
 	case api.VolumeAttributesClasses:
-		return columns("Name DriverName Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name DriverName Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), obj.(*storagev1.VolumeAttributesClass).DriverName, age(obj, now)}
 		})
 	case api.CSINodes:
-		return columns("Name Drivers:int Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Drivers:int Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*storagev1.CSINode).Spec.Drivers)), age(obj, now)}
 		}).without(minor < 17, "Drivers")
 	case api.CSIDrivers:
-		return columns("Name AttachRequired:bool PodInfoOnMount:bool StorageCapacity:bool TokenRequests "+
+		return newTable("Name AttachRequired:bool PodInfoOnMount:bool StorageCapacity:bool TokenRequests "+
 			"RequiresRepublish:bool Modes Age",
 			driverCells).without(minor < 19, "StorageCapacity").without(minor < 20, "TokenRequests", "RequiresRepublish").
 			without(minor < 17, "AttachRequired", "PodInfoOnMount", "Modes")
@@ -48,17 +48,17 @@ func systemTable(res *api.Resource, minor int) table {
 func policyTable(res *api.Resource) table {
 	switch res {
 	case api.ServiceCIDRs:
-		return columns("Name CIDRs Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name CIDRs Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strings.Join(obj.(*networkingv1.ServiceCIDR).Spec.CIDRs, ","), age(obj, now)}
 		})
 	case api.APIServices:
-		return columns("Name Service Available Age", apiServiceCells)
+		return newTable("Name Service Available Age", apiServiceCells)
 	case api.FlowSchemas:
-		return columns("Name PriorityLevel MatchingPrecedence# DistinguisherMethod Age MissingPL", flowSchemaCells)
+		return newTable("Name PriorityLevel MatchingPrecedence# DistinguisherMethod Age MissingPL", flowSchemaCells)
 	case api.PriorityLevelConfigurations:
-		return columns("Name Type NominalConcurrencyShares# Queues# HandSize# QueueLengthLimit# Age", priorityLevelCells)
+		return newTable("Name Type NominalConcurrencyShares# Queues# HandSize# QueueLengthLimit# Age", priorityLevelCells)
 	case api.ValidatingAdmissionPolicies:
-		return columns("Name Validations:int ParamKind Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Validations:int ParamKind Age", func(obj api.Object, now time.Time) []string {
 			p := obj.(*admissionv1.ValidatingAdmissionPolicy)
 			kind := "<unset>"
 			if k := p.Spec.ParamKind; k != nil {
@@ -67,7 +67,7 @@ func policyTable(res *api.Resource) table {
 			return []string{p.Name, strconv.Itoa(len(p.Spec.Validations)), kind, age(obj, now)}
 		})
 	case api.ValidatingAdmissionPolicyBindings:
-		return columns("Name PolicyName ParamRef Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name PolicyName ParamRef Age", func(obj api.Object, now time.Time) []string {
 			b := obj.(*admissionv1.ValidatingAdmissionPolicyBinding)
 			param := "<unset>"
 			if r := b.Spec.ParamRef; r != nil && r.Name != "" {
@@ -78,9 +78,9 @@ func policyTable(res *api.Resource) table {
 			return []string{b.Name, b.Spec.PolicyName, param, age(obj, now)}
 		})
 	case api.ResourceClaims:
-		return columns("Name State Age", claimStateCells)
+		return newTable("Name State Age", claimStateCells)
 	case api.ResourceSlices:
-		return columns("Name Node Driver Pool Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Node Driver Pool Age", func(obj api.Object, now time.Time) []string {
 			s := obj.(*resourcev1.ResourceSlice)
 			node := ""
 			if s.Spec.NodeName != nil {
@@ -89,7 +89,7 @@ func policyTable(res *api.Resource) table {
 			return []string{s.Name, node, s.Spec.Driver, s.Spec.Pool.Name, age(obj, now)}
 		})
 	}
-	return columns("Name Age", func(obj api.Object, now time.Time) []string {
+	return newTable("Name Age", func(obj api.Object, now time.Time) []string {
 		return []string{obj.GetName(), age(obj, now)}
 	})
 }
@@ -135,7 +135,7 @@ func attachmentCells(obj api.Object, now time.Time) []string {
 }
 
 // formatOptionalBool formats a boolean, using the value of unset if it is nil.
-func flag(value *bool, unset bool) string {
+func formatOptionalBool(value *bool, unset bool) string {
 	if value == nil {
 		return strconv.FormatBool(unset)
 	}
@@ -155,8 +155,8 @@ func driverCells(obj api.Object, now time.Time) []string {
 	if d.Spec.TokenRequests != nil {
 		tokens = strings.Join(audiences, ",")
 	}
-	return []string{d.Name, flag(d.Spec.AttachRequired, true), flag(d.Spec.PodInfoOnMount, false),
-		flag(d.Spec.StorageCapacity, false), tokens, flag(d.Spec.RequiresRepublish, false),
+	return []string{d.Name, formatOptionalBool(d.Spec.AttachRequired, true), formatOptionalBool(d.Spec.PodInfoOnMount, false),
+		formatOptionalBool(d.Spec.StorageCapacity, false), tokens, formatOptionalBool(d.Spec.RequiresRepublish, false),
 		orNoneCell(strings.Join(modes, ",")), age(obj, now)}
 }
 

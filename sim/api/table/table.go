@@ -39,13 +39,13 @@ type column struct {
 // newTable builds a table from a space-separated list of column names. Underscores stand for spaces, and columns
 // between "|" separators appear only in wide output. A name may end in a type (:int, :bool, :date), or in "#" for a
 // string column whose cells are numbers or booleans, as some upstream columns are.
-func columns(names string, cells func(api.Object, time.Time) []string) table {
+func newTable(names string, cells func(api.Object, time.Time) []string) table {
 	t := table{cells: cells}
 	for i, part := range strings.Split(names, "|") {
 		for _, word := range strings.Fields(part) {
 			word, typed := strings.CutSuffix(word, "#")
 			name, kind, has := strings.Cut(word, ":")
-			c := defined(strings.ReplaceAll(name, "_", " "))
+			c := stringColumn(strings.ReplaceAll(name, "_", " "))
 			if has {
 				c.Type = map[string]string{"int": "integer", "bool": "boolean", "date": "date"}[kind]
 			}
@@ -57,7 +57,7 @@ func columns(names string, cells func(api.Object, time.Time) []string) table {
 }
 
 // stringColumn returns the definition of a string column with the given name.
-func defined(name string) metav1.TableColumnDefinition {
+func stringColumn(name string) metav1.TableColumnDefinition {
 	c := metav1.TableColumnDefinition{Name: name, Type: "string"}
 	switch name {
 	case "Name":
@@ -88,7 +88,7 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 	var t table
 	switch {
 	case len(objects) == 1 && isScale(objects[0]):
-		t = columns("Name Desired:int Available:int Age", scaleCells)
+		t = newTable("Name Desired:int Available:int Age", scaleCells)
 	case res.Version != nil:
 		return customTable(res.Version.Columns, objects, now)
 	default:
@@ -118,10 +118,10 @@ func isScale(obj api.Object) bool {
 
 func scaleCells(obj api.Object, now time.Time) []string {
 	s := obj.(*autoscalingv1.Scale)
-	return []string{s.Name, count(s.Spec.Replicas), count(s.Status.Replicas), age(s, now)}
+	return []string{s.Name, formatInt32(s.Spec.Replicas), formatInt32(s.Status.Replicas), age(s, now)}
 }
 
-const workload = "|Containers Images Selector"
+const workloadWideColumns = "|Containers Images Selector"
 
 func tableOf(res *api.Resource, minor int) table {
 	if old, has := oldTable(res, minor); has {
@@ -129,44 +129,46 @@ func tableOf(res *api.Resource, minor int) table {
 	}
 	switch res {
 	case api.Pods:
-		return columns("Name Ready Status Restarts Age|IP Node Nominated_Node Readiness_Gates",
+		return newTable("Name Ready Status Restarts Age|IP Node Nominated_Node Readiness_Gates",
 			func(obj api.Object, now time.Time) []string {
 				return podCells(obj.(*corev1.Pod), now, minor)
 			}).without(minor < 13, "Readiness Gates")
 	case api.Nodes:
-		return columns("Name Status Roles Age Version|Internal-IP External-IP OS-Image Kernel-Version Container-Runtime",
+		return newTable("Name Status Roles Age Version|Internal-IP External-IP OS-Image Kernel-Version Container-Runtime",
 			func(obj api.Object, now time.Time) []string { return nodeCells(obj, now, minor) })
 	case api.Deployments:
-		return columns("Name Ready Up-to-date# Available# Age"+workload, deploymentCells)
+		return newTable("Name Ready Up-to-date# Available# Age"+workloadWideColumns, deploymentCells)
 	case api.ReplicaSets:
-		return columns("Name Desired:int Current:int Ready:int Age"+workload, replicaSetCells)
+		return newTable("Name Desired:int Current:int Ready:int Age"+workloadWideColumns, replicaSetCells)
 	case api.DaemonSets:
-		return columns("Name Desired:int Current:int Ready:int Up-to-date:int Available:int Node_Selector Age"+workload,
+		return newTable("Name Desired:int Current:int Ready:int Up-to-date:int Available:int Node_Selector Age"+workloadWideColumns,
 			daemonSetCells)
 	case api.StatefulSets:
-		return columns("Name Ready Age|Containers Images", statefulSetCells)
+		return newTable("Name Ready Age|Containers Images", statefulSetCells)
 	case api.Leases:
-		return columns("Name Holder Age", leaseCells)
+		return newTable("Name Holder Age", leaseCells)
 	case api.Namespaces:
-		return columns("Name Status Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Status Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), string(obj.(*corev1.Namespace).Status.Phase), age(obj, now)}
 		})
 	case api.ConfigMaps:
-		return columns("Name Data# Age", func(obj api.Object, now time.Time) []string {
+		return newTable("Name Data# Age", func(obj api.Object, now time.Time) []string {
 			cm := obj.(*corev1.ConfigMap)
 			return []string{obj.GetName(), strconv.Itoa(len(cm.Data) + len(cm.BinaryData)), age(obj, now)}
 		})
 	case api.Services:
-		return columns("Name Type Cluster-IP External-IP Port(s) Age|Selector", serviceCells)
+		return newTable("Name Type Cluster-IP External-IP Port(s) Age|Selector", serviceCells)
 	case api.Events:
-		return columns("Last_Seen Type Reason Object|Subobject Source|Message|First_Seen Count# Name", eventCells)
+		return newTable("Last_Seen Type Reason Object|Subobject Source|Message|First_Seen Count# Name", eventCells)
 	}
-	return furtherTable(res, minor)
+	return secondaryTable(res, minor)
 }
 
-func age(obj api.Object, now time.Time) string { return since(obj.GetCreationTimestamp(), now) }
+func age(obj api.Object, now time.Time) string {
+	return formatAgeSince(obj.GetCreationTimestamp(), now)
+}
 
-func since(t metav1.Time, now time.Time) string {
+func formatAgeSince(t metav1.Time, now time.Time) string {
 	if t.IsZero() {
 		return "<unknown>"
 	}
@@ -242,8 +244,8 @@ func deploymentCells(obj api.Object, now time.Time) []string {
 	return []string{
 		d.Name,
 		fmt.Sprintf("%d/%d", d.Status.ReadyReplicas, ptr.Deref(d.Spec.Replicas, 0)),
-		count(d.Status.UpdatedReplicas),
-		count(d.Status.AvailableReplicas),
+		formatInt32(d.Status.UpdatedReplicas),
+		formatInt32(d.Status.AvailableReplicas),
 		age(d, now),
 		names,
 		images,
@@ -256,9 +258,9 @@ func replicaSetCells(obj api.Object, now time.Time) []string {
 	names, images := templateCells(&s.Spec.Template.Spec)
 	return []string{
 		s.Name,
-		count(ptr.Deref(s.Spec.Replicas, 0)),
-		count(s.Status.Replicas),
-		count(s.Status.ReadyReplicas),
+		formatInt32(ptr.Deref(s.Spec.Replicas, 0)),
+		formatInt32(s.Status.Replicas),
+		formatInt32(s.Status.ReadyReplicas),
 		age(s, now),
 		names,
 		images,
@@ -269,8 +271,8 @@ func replicaSetCells(obj api.Object, now time.Time) []string {
 func daemonSetCells(obj api.Object, now time.Time) []string {
 	d := obj.(*appsv1.DaemonSet)
 	names, images := templateCells(&d.Spec.Template.Spec)
-	return []string{d.Name, count(d.Status.DesiredNumberScheduled), count(d.Status.CurrentNumberScheduled),
-		count(d.Status.NumberReady), count(d.Status.UpdatedNumberScheduled), count(d.Status.NumberAvailable),
+	return []string{d.Name, formatInt32(d.Status.DesiredNumberScheduled), formatInt32(d.Status.CurrentNumberScheduled),
+		formatInt32(d.Status.NumberReady), formatInt32(d.Status.UpdatedNumberScheduled), formatInt32(d.Status.NumberAvailable),
 		labels.FormatLabels(
 			d.Spec.Template.Spec.NodeSelector,
 		), age(d, now), names, images, metav1.FormatLabelSelector(d.Spec.Selector)}
@@ -288,7 +290,7 @@ func statefulSetCells(obj api.Object, now time.Time) []string {
 	}
 }
 
-func count(n int32) string { return strconv.Itoa(int(n)) }
+func formatInt32(n int32) string { return strconv.Itoa(int(n)) }
 
 func leaseCells(obj api.Object, now time.Time) []string {
 	holder := ""
@@ -312,7 +314,7 @@ func serviceCells(obj api.Object, now time.Time) []string {
 		s.Name,
 		string(s.Spec.Type),
 		orNoneCell(s.Spec.ClusterIP),
-		externalCell(s),
+		externalIPCell(s),
 		orNoneCell(strings.Join(ports, ",")),
 		age(s, now),
 		labels.FormatLabels(s.Spec.Selector),
@@ -320,7 +322,7 @@ func serviceCells(obj api.Object, now time.Time) []string {
 }
 
 // externalIPCell returns the EXTERNAL-IP cell of a Service.
-func externalCell(s *corev1.Service) string {
+func externalIPCell(s *corev1.Service) string {
 	list := slices.Clone(s.Spec.ExternalIPs)
 	switch s.Spec.Type {
 	case corev1.ServiceTypeExternalName:
@@ -340,15 +342,15 @@ func externalCell(s *corev1.Service) string {
 
 func eventCells(obj api.Object, now time.Time) []string {
 	e := obj.(*corev1.Event)
-	first := since(e.FirstTimestamp, now)
-	last := since(e.LastTimestamp, now)
+	first := formatAgeSince(e.FirstTimestamp, now)
+	last := formatAgeSince(e.LastTimestamp, now)
 	times := max(e.Count, 1)
 	if e.FirstTimestamp.IsZero() {
-		first = since(metav1.Time(e.EventTime), now)
+		first = formatAgeSince(metav1.Time(e.EventTime), now)
 	}
 	switch {
 	case e.Series != nil:
-		last, times = since(metav1.Time(e.Series.LastObservedTime), now), e.Series.Count
+		last, times = formatAgeSince(metav1.Time(e.Series.LastObservedTime), now), e.Series.Count
 	case e.LastTimestamp.IsZero():
 		last = first
 	}
@@ -361,5 +363,5 @@ func eventCells(obj api.Object, now time.Time) []string {
 		source += ", " + host
 	}
 	return []string{last, e.Type, e.Reason, object, e.InvolvedObject.FieldPath, source, strings.TrimSpace(e.Message),
-		first, count(times), e.Name}
+		first, formatInt32(times), e.Name}
 }

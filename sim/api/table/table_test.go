@@ -16,7 +16,7 @@ import (
 )
 
 // The expected columns come from printers.go in v1.11 to v1.14. Brackets mark wide columns.
-func TestColumnsAreThoseOfTheRelease(t *testing.T) {
+func TestColumnsMatchRelease(t *testing.T) {
 	for _, tt := range []struct {
 		res          *api.Resource
 		minor, until int
@@ -51,7 +51,7 @@ func TestColumnsAreThoseOfTheRelease(t *testing.T) {
 	}
 }
 
-func TestOldCellsStandBelowTheirColumns(t *testing.T) {
+func TestOldReleaseCellsMatchColumns(t *testing.T) {
 	n, now := int32(3), time.Unix(1e6, 0)
 	meta := metav1.ObjectMeta{Name: "x", CreationTimestamp: metav1.NewTime(now.Add(-130 * time.Second))}
 	deployment := &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: &n},
@@ -81,7 +81,7 @@ func TestOldCellsStandBelowTheirColumns(t *testing.T) {
 }
 
 // Since v1.31, a deleted pod in a terminal phase is no longer shown as Terminating.
-func TestPodsBeingDeletedAreTerminatingToTheirEndBeforeV131(t *testing.T) {
+func TestDeletedTerminalPodsShowTerminatingBeforeV131(t *testing.T) {
 	gone := metav1.NewTime(time.Unix(1e6, 0))
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "x", DeletionTimestamp: &gone}}
 	for _, tt := range []struct {

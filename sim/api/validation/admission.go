@@ -16,77 +16,77 @@ import (
 
 // webhook holds the fields common to mutating and validating webhooks.
 type webhook struct {
-	name      string
-	client    *admissionv1.WebhookClientConfig
-	rules     []admissionv1.RuleWithOperations
-	failure   *admissionv1.FailurePolicyType
-	match     *admissionv1.MatchPolicyType
-	effects   *admissionv1.SideEffectClass
-	timeout   *int32
-	versions  []string
-	selectors [2]*metav1.LabelSelector // the namespace selector and the object selector
+	name          string
+	client        *admissionv1.WebhookClientConfig
+	rules         []admissionv1.RuleWithOperations
+	failurePolicy *admissionv1.FailurePolicyType
+	matchPolicy   *admissionv1.MatchPolicyType
+	sideEffects   *admissionv1.SideEffectClass
+	timeout       *int32
+	versions      []string
+	selectors     [2]*metav1.LabelSelector // the namespace selector and the object selector
 }
 
-func (f *found) webhooks(obj runtime.Object) {
+func (f *validator) validateWebhooks(obj runtime.Object) {
 	at := field.NewPath("webhooks")
 	switch o := obj.(type) {
 	case *admissionv1.ValidatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
-			f.webhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
+			f.validateWebhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
 				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, at.Index(i))
 		}
 	case *admissionv1.MutatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
-			f.webhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
+			f.validateWebhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
 				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, at.Index(i))
-			optional(f, at.Index(i).Child("reinvocationPolicy"), w.ReinvocationPolicy, admissionv1.IfNeededReinvocationPolicy,
+			validateOptionalEnum(f, at.Index(i).Child("reinvocationPolicy"), w.ReinvocationPolicy, admissionv1.IfNeededReinvocationPolicy,
 				admissionv1.NeverReinvocationPolicy)
 		}
 	}
 }
 
-func (f *found) webhook(w webhook, at *field.Path) {
+func (f *validator) validateWebhook(w webhook, at *field.Path) {
 	f.add(validation.IsFullyQualifiedName(at.Child("name"), w.name)...)
 	if len(w.versions) == 0 {
 		f.required(at.Child("admissionReviewVersions"), "must specify one of v1, v1beta1")
 	}
 	for i := range w.rules {
-		f.webhookRule(&w.rules[i], at.Child("rules").Index(i))
+		f.validateWebhookRule(&w.rules[i], at.Child("rules").Index(i))
 	}
-	optional(f, at.Child("failurePolicy"), w.failure, admissionv1.Fail, admissionv1.Ignore)
-	optional(f, at.Child("matchPolicy"), w.match, admissionv1.Equivalent, admissionv1.Exact)
+	validateOptionalEnum(f, at.Child("failurePolicy"), w.failurePolicy, admissionv1.Fail, admissionv1.Ignore)
+	validateOptionalEnum(f, at.Child("matchPolicy"), w.matchPolicy, admissionv1.Equivalent, admissionv1.Exact)
 	none := []admissionv1.SideEffectClass{admissionv1.SideEffectClassNone, admissionv1.SideEffectClassNoneOnDryRun}
-	if w.effects == nil {
+	if w.sideEffects == nil {
 		f.required(at.Child("sideEffects"), fmt.Sprintf("must specify one of %s, %s", none[0], none[1]))
 	}
 	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 { // v1beta1-only webhooks are treated as using the old API, which allows side effects
-		optional(f, at.Child("sideEffects"), w.effects, none...)
+		validateOptionalEnum(f, at.Child("sideEffects"), w.sideEffects, none...)
 	}
 	if w.timeout != nil && (*w.timeout > 30 || *w.timeout < 1) {
 		f.invalid(at.Child("timeoutSeconds"), *w.timeout, "the timeout value must be between 1 and 30 seconds")
 	}
-	f.selector(w.selectors[0], at.Child("namespaceSelector"))
-	f.selector(w.selectors[1], at.Child("objectSelector"))
+	f.validateSelector(w.selectors[0], at.Child("namespaceSelector"))
+	f.validateSelector(w.selectors[1], at.Child("objectSelector"))
 	if (w.client.URL == nil) == (w.client.Service == nil) {
 		f.required(at.Child("clientConfig"), "exactly one of url or service is required")
 	}
 }
 
 // validateWebhookRule follows upstream's validateRuleWithOperations and validateRule.
-func (f *found) webhookRule(r *admissionv1.RuleWithOperations, at *field.Path) {
+func (f *validator) validateWebhookRule(r *admissionv1.RuleWithOperations, at *field.Path) {
 	operations := make([]string, len(r.Operations))
 	for i, o := range r.Operations {
 		operations[i] = string(o)
 	}
-	f.starAlone(at.Child("operations"), operations, "operations")
+	f.validateWildcardList(at.Child("operations"), operations, "operations")
 	for i, o := range r.Operations {
-		optional(f, at.Child("operations").Index(i), &o, admissionv1.OperationAll, admissionv1.Connect, admissionv1.Create,
+		validateOptionalEnum(f, at.Child("operations").Index(i), &o, admissionv1.OperationAll, admissionv1.Connect, admissionv1.Create,
 			admissionv1.Delete, admissionv1.Update)
 	}
-	f.starAlone(at.Child("apiGroups"), r.APIGroups, "API groups")
-	f.starAlone(at.Child("apiVersions"), r.APIVersions, "API versions")
+	f.validateWildcardList(at.Child("apiGroups"), r.APIGroups, "API groups")
+	f.validateWildcardList(at.Child("apiVersions"), r.APIVersions, "API versions")
 	for i, version := range r.APIVersions {
 		if version == "" {
 			f.required(at.Child("apiVersions").Index(i), "")
@@ -100,11 +100,11 @@ func (f *found) webhookRule(r *admissionv1.RuleWithOperations, at *field.Path) {
 			f.required(at.Child("resources").Index(i), "")
 		}
 	}
-	optional(f, at.Child("scope"), r.Scope, admissionv1.AllScopes, admissionv1.ClusterScope, admissionv1.NamespacedScope)
+	validateOptionalEnum(f, at.Child("scope"), r.Scope, admissionv1.AllScopes, admissionv1.ClusterScope, admissionv1.NamespacedScope)
 }
 
 // validateWildcardList checks that list is not empty and that "*", if present, is its only item.
-func (f *found) starAlone(at *field.Path, list []string, what string) {
+func (f *validator) validateWildcardList(at *field.Path, list []string, what string) {
 	if len(list) == 0 {
 		f.required(at, "")
 	}

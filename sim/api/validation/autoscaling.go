@@ -15,7 +15,7 @@ import (
 // the tolerance of a scaling rule, and a minReplicas of 0, which requires a feature gate.
 
 // validateHPASpec follows validateHorizontalPodAutoscalerSpec in pkg/apis/autoscaling/validation.
-func (f *found) autoscaler(s *autoscalingv2.HorizontalPodAutoscalerSpec, at *field.Path) {
+func (f *validator) validateHPASpec(s *autoscalingv2.HorizontalPodAutoscalerSpec, at *field.Path) {
 	if s.MinReplicas != nil && *s.MinReplicas < 1 {
 		f.invalid(at.Child("minReplicas"), *s.MinReplicas, "must be greater than or equal to 1")
 	}
@@ -28,26 +28,26 @@ func (f *found) autoscaler(s *autoscalingv2.HorizontalPodAutoscalerSpec, at *fie
 	if s.MinReplicas != nil && s.MaxReplicas < *s.MinReplicas {
 		f.invalid(at.Child("maxReplicas"), s.MaxReplicas, "must be greater than or equal to `minReplicas`")
 	}
-	f.scaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
+	f.validateScaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
 	for i := range s.Metrics {
-		f.metric(&s.Metrics[i], at.Child("metrics").Index(i))
+		f.validateMetric(&s.Metrics[i], at.Child("metrics").Index(i))
 	}
 	if b := s.Behavior; b != nil {
-		f.scalingRules(b.ScaleUp, at.Child("behavior").Child("scaleUp"))
-		f.scalingRules(b.ScaleDown, at.Child("behavior").Child("scaleDown"))
+		f.validateScalingRules(b.ScaleUp, at.Child("behavior").Child("scaleUp"))
+		f.validateScalingRules(b.ScaleDown, at.Child("behavior").Child("scaleDown"))
 	}
 }
 
-func (f *found) scaleTarget(ref *autoscalingv2.CrossVersionObjectReference, at *field.Path) {
-	f.pathSegment(at.Child("kind"), ref.Kind)
-	f.pathSegment(at.Child("name"), ref.Name)
+func (f *validator) validateScaleTarget(ref *autoscalingv2.CrossVersionObjectReference, at *field.Path) {
+	f.validatePathSegment(at.Child("kind"), ref.Kind)
+	f.validatePathSegment(at.Child("name"), ref.Name)
 	if _, err := schema.ParseGroupVersion(ref.APIVersion); err != nil {
 		f.invalid(at.Child("apiVersion"), ref.APIVersion, err.Error())
 	}
 }
 
 // validateMetric follows upstream's validateMetricSpec.
-func (f *found) metric(m *autoscalingv2.MetricSpec, at *field.Path) {
+func (f *validator) validateMetric(m *autoscalingv2.MetricSpec, at *field.Path) {
 	var present []string
 	add := func(is bool, name string, check func(*field.Path)) {
 		if !is {
@@ -59,36 +59,36 @@ func (f *found) metric(m *autoscalingv2.MetricSpec, at *field.Path) {
 		}
 	}
 	add(m.Object != nil, "object", func(at *field.Path) {
-		f.scaleTarget(&m.Object.DescribedObject, at.Child("describedObject"))
-		f.metricTarget(m.Object.Metric.Name, &m.Object.Target, at)
+		f.validateScaleTarget(&m.Object.DescribedObject, at.Child("describedObject"))
+		f.validateNamedMetric(m.Object.Metric.Name, &m.Object.Target, at)
 		if m.Object.Target.Value == nil && m.Object.Target.AverageValue == nil {
 			f.required(at.Child("target").Child("averageValue"), "must set either a target value or averageValue")
 		}
 	})
 	add(m.External != nil, "external", func(at *field.Path) {
-		f.metricTarget(m.External.Metric.Name, &m.External.Target, at)
-		f.either(at.Child("target"), m.External.Target.Value != nil, m.External.Target.AverageValue != nil, external())
+		f.validateNamedMetric(m.External.Metric.Name, &m.External.Target, at)
+		f.validateExactlyOne(at.Child("target"), m.External.Target.Value != nil, m.External.Target.AverageValue != nil, externalTargetFields())
 	})
 	add(m.Pods != nil, "pods", func(at *field.Path) {
-		f.metricTarget(m.Pods.Metric.Name, &m.Pods.Target, at)
+		f.validateNamedMetric(m.Pods.Metric.Name, &m.Pods.Target, at)
 		if m.Pods.Target.AverageValue == nil {
 			f.required(at.Child("target").Child("averageValue"), "must specify a positive target averageValue")
 		}
 	})
-	add(m.Resource != nil, "resource", func(at *field.Path) { f.resourceMetric(m.Resource.Name, &m.Resource.Target, at) })
+	add(m.Resource != nil, "resource", func(at *field.Path) { f.validateResourceMetric(m.Resource.Name, &m.Resource.Target, at) })
 	add(m.ContainerResource != nil, "containerResource", func(at *field.Path) {
 		if m.ContainerResource.Container == "" {
 			f.required(at.Child("container"), "must specify a container")
 		} else {
-			f.label(at.Child("container"), m.ContainerResource.Container)
+			f.validateDNSLabel(at.Child("container"), m.ContainerResource.Container)
 		}
-		f.resourceMetric(m.ContainerResource.Name, &m.ContainerResource.Target, at)
+		f.validateResourceMetric(m.ContainerResource.Name, &m.ContainerResource.Target, at)
 	})
-	f.metricType(m.Type, present, at)
+	f.validateMetricType(m.Type, present, at)
 }
 
 // validateMetricType checks that a metric has the source named by its type and no other.
-func (f *found) metricType(kind autoscalingv2.MetricSourceType, present []string, at *field.Path) {
+func (f *validator) validateMetricType(kind autoscalingv2.MetricSourceType, present []string, at *field.Path) {
 	types := []autoscalingv2.MetricSourceType{autoscalingv2.ContainerResourceMetricSourceType,
 		autoscalingv2.ExternalMetricSourceType, autoscalingv2.ObjectMetricSourceType, autoscalingv2.PodsMetricSourceType,
 		autoscalingv2.ResourceMetricSourceType}
@@ -113,45 +113,45 @@ func (f *found) metricType(kind autoscalingv2.MetricSourceType, present []string
 }
 
 // exclusiveFields holds the names and error messages for two fields of which exactly one must be set.
-type choice struct{ first, second, none, both string }
+type exclusiveFields struct{ first, second, noneMessage, bothMessage string }
 
-func external() choice {
-	return choice{"value", "averageValue", "must set either a target value for metric or a per-pod target",
+func externalTargetFields() exclusiveFields {
+	return exclusiveFields{"value", "averageValue", "must set either a target value for metric or a per-pod target",
 		"may not set both a target value for metric and a per-pod target"}
 }
 
 // validateExactlyOne checks that exactly one of two fields is set. As upstream does, it reports the two errors at
 // different field paths.
-func (f *found) either(at *field.Path, first, second bool, say choice) {
+func (f *validator) validateExactlyOne(at *field.Path, first, second bool, fields exclusiveFields) {
 	switch {
 	case !first && !second:
-		f.required(at.Child(say.second), say.none)
+		f.required(at.Child(fields.second), fields.noneMessage)
 	case first && second:
-		f.forbidden(at.Child(say.first), say.both)
+		f.forbidden(at.Child(fields.first), fields.bothMessage)
 	}
 }
 
-func (f *found) resourceMetric(name corev1.ResourceName, t *autoscalingv2.MetricTarget, at *field.Path) {
+func (f *validator) validateResourceMetric(name corev1.ResourceName, t *autoscalingv2.MetricTarget, at *field.Path) {
 	if name == "" {
 		f.required(at.Child("name"), "must specify a resource name")
 	}
-	f.target(t, at.Child("target"))
-	f.either(at.Child("target"), t.AverageValue != nil, t.AverageUtilization != nil, choice{"averageValue",
+	f.validateMetricTarget(t, at.Child("target"))
+	f.validateExactlyOne(at.Child("target"), t.AverageValue != nil, t.AverageUtilization != nil, exclusiveFields{"averageValue",
 		"averageUtilization", "must set either a target raw value or a target utilization",
 		"may not set both a target raw value and a target utilization"})
 }
 
-func (f *found) metricTarget(name string, t *autoscalingv2.MetricTarget, at *field.Path) {
+func (f *validator) validateNamedMetric(name string, t *autoscalingv2.MetricTarget, at *field.Path) {
 	if name == "" {
 		f.required(at.Child("metric").Child("name"), "must specify a metric name")
 	} else {
-		f.pathSegment(at.Child("metric").Child("name"), name)
+		f.validatePathSegment(at.Child("metric").Child("name"), name)
 	}
-	f.target(t, at.Child("target"))
+	f.validateMetricTarget(t, at.Child("target"))
 }
 
 // validateMetricTarget follows the upstream function of the same name.
-func (f *found) target(t *autoscalingv2.MetricTarget, at *field.Path) {
+func (f *validator) validateMetricTarget(t *autoscalingv2.MetricTarget, at *field.Path) {
 	if t.Type == "" {
 		f.required(at.Child("type"), "must specify a metric target type")
 	}
@@ -171,14 +171,14 @@ func (f *found) target(t *autoscalingv2.MetricTarget, at *field.Path) {
 }
 
 // validateScalingRules follows the upstream function of the same name.
-func (f *found) scalingRules(r *autoscalingv2.HPAScalingRules, at *field.Path) {
+func (f *validator) validateScalingRules(r *autoscalingv2.HPAScalingRules, at *field.Path) {
 	if r == nil {
 		return
 	}
 	if w := r.StabilizationWindowSeconds; w != nil {
-		f.between(at.Child("stabilizationWindowSeconds"), *w, 0, 3600)
+		f.validateRange(at.Child("stabilizationWindowSeconds"), *w, 0, 3600)
 	}
-	optional(f, at.Child("selectPolicy"), r.SelectPolicy, autoscalingv2.DisabledPolicySelect,
+	validateOptionalEnum(f, at.Child("selectPolicy"), r.SelectPolicy, autoscalingv2.DisabledPolicySelect,
 		autoscalingv2.MaxChangePolicySelect, autoscalingv2.MinChangePolicySelect)
 	if len(r.Policies) == 0 {
 		f.required(at.Child("policies"), "must specify at least one Policy")
@@ -192,12 +192,12 @@ func (f *found) scalingRules(r *autoscalingv2.HPAScalingRules, at *field.Path) {
 		if p.Value <= 0 {
 			f.invalid(here.Child("value"), p.Value, "must be greater than zero")
 		}
-		f.between(here.Child("periodSeconds"), p.PeriodSeconds, 1, 1800)
+		f.validateRange(here.Child("periodSeconds"), p.PeriodSeconds, 1, 1800)
 	}
 }
 
 // validateRange checks that a number of seconds is between least and most, inclusive.
-func (f *found) between(at *field.Path, value, least, most int32) {
+func (f *validator) validateRange(at *field.Path, value, least, most int32) {
 	switch {
 	case value < least && least == 0:
 		f.invalid(at, value, "must be greater than or equal to zero")

@@ -16,7 +16,7 @@ import (
 
 // validateContainers validates the regular containers of a pod (pkg/apis/core/validation/validation.go
 // validateContainers, v1.36).
-func (f *found) containers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
 	if len(spec.Containers) == 0 {
 		f.required(at, "")
 		return
@@ -25,17 +25,17 @@ func (f *found) containers(spec *corev1.PodSpec, volumes map[string]bool, at *fi
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
 		here := at.Index(i)
-		f.container(c, volumes, here)
-		f.unique(here.Child("name"), names, c.Name)
-		f.lifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
-		f.containerRestartPolicy(c, here)
+		f.validateContainer(c, volumes, here)
+		f.validateUnique(here.Child("name"), names, c.Name)
+		f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
+		f.validateContainerRestartPolicy(c, here)
 	}
-	f.hostPorts(spec.Containers, at)
+	f.validateHostPorts(spec.Containers, at)
 }
 
 // validateInitContainers validates a pod's init containers. Only sidecars (restartPolicy Always) may have probes and
 // lifecycle hooks.
-func (f *found) initContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
 	names := map[string]bool{}
 	for i := range spec.Containers {
 		names[spec.Containers[i].Name] = true
@@ -43,12 +43,12 @@ func (f *found) initContainers(spec *corev1.PodSpec, volumes map[string]bool, at
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
 		here := at.Index(i)
-		f.container(c, volumes, here)
-		f.containerRestartPolicy(c, here)
-		f.unique(here.Child("name"), names, c.Name)
-		f.hostPorts(spec.InitContainers[i:i+1], at)
+		f.validateContainer(c, volumes, here)
+		f.validateContainerRestartPolicy(c, here)
+		f.validateUnique(here.Child("name"), names, c.Name)
+		f.validateHostPorts(spec.InitContainers[i:i+1], at)
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			f.lifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
+			f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
 			continue
 		}
 		const sidecarsOnly = "may not be set for init containers without restartPolicy=Always"
@@ -69,8 +69,8 @@ func (f *found) initContainers(spec *corev1.PodSpec, volumes map[string]bool, at
 
 // validateEphemeralContainers validates an update of a pod's ephemeral containers (upstream's
 // ValidatePodEphemeralContainersUpdate).
-func (f *found) ephemeralContainers(spec, old *corev1.PodSpec) {
-	at, volumes := specPath().Child("ephemeralContainers"), f.volumes(spec.Volumes, specPath().Child("volumes"))
+func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
+	at, volumes := specPath().Child("ephemeralContainers"), f.validateVolumes(spec.Volumes, specPath().Child("volumes"))
 	targets := map[string]bool{}
 	for _, c := range slices.Concat(spec.Containers, spec.InitContainers) {
 		targets[c.Name] = true
@@ -78,10 +78,10 @@ func (f *found) ephemeralContainers(spec, old *corev1.PodSpec) {
 	names := maps.Clone(targets)
 	for i := range spec.EphemeralContainers {
 		e, here := &spec.EphemeralContainers[i], at.Index(i)
-		f.container((*corev1.Container)(&e.EphemeralContainerCommon), volumes, here)
-		f.unique(here.Child("name"), names, e.Name)
+		f.validateContainer((*corev1.Container)(&e.EphemeralContainerCommon), volumes, here)
+		f.validateUnique(here.Child("name"), names, e.Name)
 		if e.TargetContainerName != "" && !targets[e.TargetContainerName] {
-			f.list = append(f.list, field.NotFound(here.Child("targetContainerName"), e.TargetContainerName))
+			f.errs = append(f.errs, field.NotFound(here.Child("targetContainerName"), e.TargetContainerName))
 		}
 		set := []bool{len(e.Ports) > 0, len(e.Resources.Limits)+len(e.Resources.Requests) > 0, e.LivenessProbe != nil,
 			e.ReadinessProbe != nil, e.StartupProbe != nil, e.Lifecycle != nil}
@@ -103,37 +103,37 @@ func (f *found) ephemeralContainers(spec, old *corev1.PodSpec) {
 }
 
 // validateContainer validates the fields common to regular, init and ephemeral containers.
-func (f *found) container(c *corev1.Container, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateContainer(c *corev1.Container, volumes map[string]bool, at *field.Path) {
 	if c.Name == "" {
 		f.required(at.Child("name"), "")
 	} else {
-		f.label(at.Child("name"), c.Name)
+		f.validateDNSLabel(at.Child("name"), c.Name)
 	}
 	if c.Image == "" {
 		f.required(at.Child("image"), "")
 	}
-	oneOf(f, at.Child("terminationMessagePolicy"), c.TerminationMessagePolicy,
+	validateEnum(f, at.Child("terminationMessagePolicy"), c.TerminationMessagePolicy,
 		corev1.TerminationMessageReadFile, corev1.TerminationMessageFallbackToLogsOnError)
-	f.ports(c.Ports, at.Child("ports"))
-	f.env(c.Env, at.Child("env"))
-	f.envFrom(c.EnvFrom, at.Child("envFrom"))
-	f.mounts(c.VolumeMounts, volumes, at.Child("volumeMounts"))
-	oneOf(f, at.Child("imagePullPolicy"), c.ImagePullPolicy, corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever)
-	f.resources(&c.Resources, at.Child("resources"))
+	f.validatePorts(c.Ports, at.Child("ports"))
+	f.validateEnv(c.Env, at.Child("env"))
+	f.validateEnvFrom(c.EnvFrom, at.Child("envFrom"))
+	f.validateMounts(c.VolumeMounts, volumes, at.Child("volumeMounts"))
+	validateEnum(f, at.Child("imagePullPolicy"), c.ImagePullPolicy, corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever)
+	f.validateResources(&c.Resources, at.Child("resources"))
 }
 
-func (f *found) containerRestartPolicy(c *corev1.Container, at *field.Path) {
+func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
 	if c.RestartPolicy == nil {
 		if len(c.RestartPolicyRules) > 0 {
 			f.required(at.Child("restartPolicy"), "must specify restartPolicy when restart rules are used")
 		}
 		return
 	}
-	optional(f, at.Child("restartPolicy"), c.RestartPolicy, corev1.ContainerRestartPolicyAlways,
+	validateOptionalEnum(f, at.Child("restartPolicy"), c.RestartPolicy, corev1.ContainerRestartPolicyAlways,
 		corev1.ContainerRestartPolicyNever, corev1.ContainerRestartPolicyOnFailure)
 }
 
-func (f *found) ports(ports []corev1.ContainerPort, at *field.Path) {
+func (f *validator) validatePorts(ports []corev1.ContainerPort, at *field.Path) {
 	names := map[string]bool{}
 	for i, p := range ports {
 		here := at.Index(i)
@@ -141,7 +141,7 @@ func (f *found) ports(ports []corev1.ContainerPort, at *field.Path) {
 			if messages := validation.IsValidPortName(p.Name); len(messages) > 0 {
 				f.invalid(here.Child("name"), p.Name, messages...)
 			} else {
-				f.unique(here.Child("name"), names, p.Name)
+				f.validateUnique(here.Child("name"), names, p.Name)
 			}
 		}
 		if p.ContainerPort == 0 {
@@ -152,28 +152,28 @@ func (f *found) ports(ports []corev1.ContainerPort, at *field.Path) {
 		if p.HostPort != 0 {
 			f.invalid(here.Child("hostPort"), p.HostPort, validation.IsValidPortNum(int(p.HostPort))...)
 		}
-		f.protocol(here.Child("protocol"), p.Protocol)
+		f.validateProtocol(here.Child("protocol"), p.Protocol)
 	}
 }
 
-func (f *found) protocol(at *field.Path, p corev1.Protocol) {
-	oneOf(f, at, p, corev1.ProtocolSCTP, corev1.ProtocolTCP, corev1.ProtocolUDP)
+func (f *validator) validateProtocol(at *field.Path, p corev1.Protocol) {
+	validateEnum(f, at, p, corev1.ProtocolSCTP, corev1.ProtocolTCP, corev1.ProtocolUDP)
 }
 
 // validateHostPorts checks that no two containers of a pod request the same host port.
-func (f *found) hostPorts(containers []corev1.Container, at *field.Path) {
+func (f *validator) validateHostPorts(containers []corev1.Container, at *field.Path) {
 	taken := map[string]bool{}
 	for i := range containers {
 		for j, p := range containers[i].Ports {
 			if p.HostPort != 0 {
-				f.unique(at.Index(i).Child("ports").Index(j).Child("hostPort"), taken,
+				f.validateUnique(at.Index(i).Child("ports").Index(j).Child("hostPort"), taken,
 					fmt.Sprintf("%s/%s/%d", p.Protocol, p.HostIP, p.HostPort))
 			}
 		}
 	}
 }
 
-func (f *found) env(vars []corev1.EnvVar, at *field.Path) {
+func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 	for i, v := range vars {
 		here := at.Index(i)
 		if v.Name == "" {
@@ -182,12 +182,12 @@ func (f *found) env(vars []corev1.EnvVar, at *field.Path) {
 			f.invalid(here.Child("name"), v.Name, validation.IsRelaxedEnvVarName(v.Name)...)
 		}
 		if v.ValueFrom != nil {
-			f.envSource(v, here.Child("valueFrom"))
+			f.validateEnvSource(v, here.Child("valueFrom"))
 		}
 	}
 }
 
-func (f *found) envSource(v corev1.EnvVar, at *field.Path) {
+func (f *validator) validateEnvSource(v corev1.EnvVar, at *field.Path) {
 	sources := 0
 	if s := v.ValueFrom.FieldRef; s != nil {
 		sources++
@@ -203,11 +203,11 @@ func (f *found) envSource(v corev1.EnvVar, at *field.Path) {
 	}
 	if s := v.ValueFrom.ConfigMapKeyRef; s != nil {
 		sources++
-		f.keySelector(s.Name, s.Key, at.Child("configMapKeyRef"))
+		f.validateKeySelector(s.Name, s.Key, at.Child("configMapKeyRef"))
 	}
 	if s := v.ValueFrom.SecretKeyRef; s != nil {
 		sources++
-		f.keySelector(s.Name, s.Key, at.Child("secretKeyRef"))
+		f.validateKeySelector(s.Name, s.Key, at.Child("secretKeyRef"))
 	}
 	switch {
 	case v.ValueFrom.FileKeyRef != nil:
@@ -221,7 +221,7 @@ func (f *found) envSource(v corev1.EnvVar, at *field.Path) {
 	}
 }
 
-func (f *found) keySelector(name, key string, at *field.Path) {
+func (f *validator) validateKeySelector(name, key string, at *field.Path) {
 	if name == "" {
 		f.required(at.Child("name"), "")
 	}
@@ -232,7 +232,7 @@ func (f *found) keySelector(name, key string, at *field.Path) {
 	f.invalid(at.Child("key"), key, validation.IsConfigMapKey(key)...)
 }
 
-func (f *found) envFrom(vars []corev1.EnvFromSource, at *field.Path) {
+func (f *validator) validateEnvFrom(vars []corev1.EnvFromSource, at *field.Path) {
 	for i, v := range vars {
 		here := at.Index(i)
 		if v.ConfigMapRef != nil && v.ConfigMapRef.Name == "" {
@@ -250,7 +250,7 @@ func (f *found) envFrom(vars []corev1.EnvFromSource, at *field.Path) {
 	}
 }
 
-func (f *found) mounts(mounts []corev1.VolumeMount, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateMounts(mounts []corev1.VolumeMount, volumes map[string]bool, at *field.Path) {
 	paths := map[string]bool{}
 	for i, m := range mounts {
 		here := at.Index(i)
@@ -273,121 +273,121 @@ func (f *found) mounts(mounts []corev1.VolumeMount, volumes map[string]bool, at 
 	}
 }
 
-func (f *found) lifecycleAndProbes(c *corev1.Container, grace *int64, at *field.Path) {
+func (f *validator) validateLifecycleAndProbes(c *corev1.Container, grace *int64, at *field.Path) {
 	if l := c.Lifecycle; l != nil {
 		if l.PostStart != nil {
-			f.hook(l.PostStart, grace, at.Child("lifecycle").Child("postStart"))
+			f.validateHook(l.PostStart, grace, at.Child("lifecycle").Child("postStart"))
 		}
 		if l.PreStop != nil {
-			f.hook(l.PreStop, grace, at.Child("lifecycle").Child("preStop"))
+			f.validateHook(l.PreStop, grace, at.Child("lifecycle").Child("preStop"))
 		}
 	}
 	if p := c.LivenessProbe; p != nil {
-		f.probe(p, at.Child("livenessProbe"))
-		f.onlyOneSuccess(p, at.Child("livenessProbe"))
+		f.validateProbe(p, at.Child("livenessProbe"))
+		f.validateSuccessThreshold(p, at.Child("livenessProbe"))
 	}
 	if p := c.ReadinessProbe; p != nil {
-		f.probe(p, at.Child("readinessProbe"))
+		f.validateProbe(p, at.Child("readinessProbe"))
 		if p.TerminationGracePeriodSeconds != nil {
 			f.invalid(at.Child("readinessProbe").Child("terminationGracePeriodSeconds"), p.TerminationGracePeriodSeconds,
 				"must not be set for readinessProbes")
 		}
 	}
 	if p := c.StartupProbe; p != nil {
-		f.probe(p, at.Child("startupProbe"))
-		f.onlyOneSuccess(p, at.Child("startupProbe"))
+		f.validateProbe(p, at.Child("startupProbe"))
+		f.validateSuccessThreshold(p, at.Child("startupProbe"))
 	}
 }
 
-func (f *found) onlyOneSuccess(p *corev1.Probe, at *field.Path) {
+func (f *validator) validateSuccessThreshold(p *corev1.Probe, at *field.Path) {
 	if p.SuccessThreshold != 1 {
 		f.invalid(at.Child("successThreshold"), p.SuccessThreshold, "must be 1")
 	}
 }
 
-func (f *found) probe(p *corev1.Probe, at *field.Path) {
-	n := &handlers{found: f}
-	n.exec(at, p.Exec)
-	n.httpGet(at, p.HTTPGet)
-	n.tcpSocket(at, p.TCPSocket)
-	if p.GRPC != nil && n.only(at, "grpc") {
-		f.port(intstr.FromInt32(p.GRPC.Port), at.Child("grpc").Child("port"))
+func (f *validator) validateProbe(p *corev1.Probe, at *field.Path) {
+	n := &handlerValidator{parent: f}
+	n.validateExec(at, p.Exec)
+	n.validateHTTPGet(at, p.HTTPGet)
+	n.validateTCPSocket(at, p.TCPSocket)
+	if p.GRPC != nil && n.addHandler(at, "grpc") {
+		f.validatePort(intstr.FromInt32(p.GRPC.Port), at.Child("grpc").Child("port"))
 	}
-	n.some(at)
-	f.nonNegative(at.Child("initialDelaySeconds"), int64(p.InitialDelaySeconds))
-	f.nonNegative(at.Child("timeoutSeconds"), int64(p.TimeoutSeconds))
-	f.nonNegative(at.Child("periodSeconds"), int64(p.PeriodSeconds))
-	f.nonNegative(at.Child("successThreshold"), int64(p.SuccessThreshold))
-	f.nonNegative(at.Child("failureThreshold"), int64(p.FailureThreshold))
+	n.requireHandler(at)
+	f.validateNonNegative(at.Child("initialDelaySeconds"), int64(p.InitialDelaySeconds))
+	f.validateNonNegative(at.Child("timeoutSeconds"), int64(p.TimeoutSeconds))
+	f.validateNonNegative(at.Child("periodSeconds"), int64(p.PeriodSeconds))
+	f.validateNonNegative(at.Child("successThreshold"), int64(p.SuccessThreshold))
+	f.validateNonNegative(at.Child("failureThreshold"), int64(p.FailureThreshold))
 	if p.TerminationGracePeriodSeconds != nil && *p.TerminationGracePeriodSeconds <= 0 {
 		f.invalid(at.Child("terminationGracePeriodSeconds"), *p.TerminationGracePeriodSeconds, "must be greater than 0")
 	}
 }
 
-func (f *found) hook(h *corev1.LifecycleHandler, grace *int64, at *field.Path) {
-	n := &handlers{found: f}
-	n.exec(at, h.Exec)
-	n.httpGet(at, h.HTTPGet)
-	n.tcpSocket(at, h.TCPSocket)
-	if h.Sleep != nil && n.only(at, "sleep") && grace != nil && (h.Sleep.Seconds < 0 || h.Sleep.Seconds > *grace) {
+func (f *validator) validateHook(h *corev1.LifecycleHandler, grace *int64, at *field.Path) {
+	n := &handlerValidator{parent: f}
+	n.validateExec(at, h.Exec)
+	n.validateHTTPGet(at, h.HTTPGet)
+	n.validateTCPSocket(at, h.TCPSocket)
+	if h.Sleep != nil && n.addHandler(at, "sleep") && grace != nil && (h.Sleep.Seconds < 0 || h.Sleep.Seconds > *grace) {
 		f.invalid(at.Child("sleep"), h.Sleep.Seconds,
 			fmt.Sprintf("must be non-negative and less than terminationGracePeriodSeconds (%d)", *grace))
 	}
-	n.some(at)
+	n.requireHandler(at)
 }
 
 // handlerValidator checks that a probe or lifecycle hook has exactly one handler.
-type handlers struct {
-	found *found
-	count int
+type handlerValidator struct {
+	parent *validator
+	count  int
 }
 
-func (n *handlers) only(at *field.Path, name string) bool {
+func (n *handlerValidator) addHandler(at *field.Path, name string) bool {
 	n.count++
 	if n.count > 1 {
-		n.found.forbidden(at.Child(name), "may not specify more than 1 handler type")
+		n.parent.forbidden(at.Child(name), "may not specify more than 1 handler type")
 	}
 	return n.count == 1
 }
 
-func (n *handlers) some(at *field.Path) {
+func (n *handlerValidator) requireHandler(at *field.Path) {
 	if n.count == 0 {
-		n.found.required(at, "must specify a handler type")
+		n.parent.required(at, "must specify a handler type")
 	}
 }
 
-func (n *handlers) exec(at *field.Path, a *corev1.ExecAction) {
-	if a != nil && n.only(at, "exec") && len(a.Command) == 0 {
-		n.found.required(at.Child("exec").Child("command"), "")
+func (n *handlerValidator) validateExec(at *field.Path, a *corev1.ExecAction) {
+	if a != nil && n.addHandler(at, "exec") && len(a.Command) == 0 {
+		n.parent.required(at.Child("exec").Child("command"), "")
 	}
 }
 
-func (n *handlers) httpGet(at *field.Path, a *corev1.HTTPGetAction) {
-	if a == nil || !n.only(at, "httpGet") {
+func (n *handlerValidator) validateHTTPGet(at *field.Path, a *corev1.HTTPGetAction) {
+	if a == nil || !n.addHandler(at, "httpGet") {
 		return
 	}
 	at = at.Child("httpGet")
 	if a.Path == "" {
-		n.found.required(at.Child("path"), "")
+		n.parent.required(at.Child("path"), "")
 	}
-	n.found.port(a.Port, at.Child("port"))
+	n.parent.validatePort(a.Port, at.Child("port"))
 	if a.Scheme != corev1.URISchemeHTTP && a.Scheme != corev1.URISchemeHTTPS {
-		n.found.add(field.NotSupported(at.Child("scheme"), a.Scheme,
+		n.parent.add(field.NotSupported(at.Child("scheme"), a.Scheme,
 			[]corev1.URIScheme{corev1.URISchemeHTTP, corev1.URISchemeHTTPS}))
 	}
 	for _, h := range a.HTTPHeaders {
-		n.found.invalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
+		n.parent.invalid(at.Child("httpHeaders"), h.Name, validation.IsHTTPHeaderName(h.Name)...)
 	}
 }
 
-func (n *handlers) tcpSocket(at *field.Path, a *corev1.TCPSocketAction) {
-	if a != nil && n.only(at, "tcpSocket") {
-		n.found.port(a.Port, at.Child("tcpSocket").Child("port"))
+func (n *handlerValidator) validateTCPSocket(at *field.Path, a *corev1.TCPSocketAction) {
+	if a != nil && n.addHandler(at, "tcpSocket") {
+		n.parent.validatePort(a.Port, at.Child("tcpSocket").Child("port"))
 	}
 }
 
 // validatePort validates a port number or name.
-func (f *found) port(p intstr.IntOrString, at *field.Path) {
+func (f *validator) validatePort(p intstr.IntOrString, at *field.Path) {
 	if p.Type == intstr.Int {
 		f.invalid(at, p.IntValue(), validation.IsValidPortNum(p.IntValue())...)
 		return
@@ -396,19 +396,19 @@ func (f *found) port(p intstr.IntOrString, at *field.Path) {
 }
 
 // validateResources validates resource names and quantities, and checks that no request exceeds its limit.
-func (f *found) resources(r *corev1.ResourceRequirements, at *field.Path) {
+func (f *validator) validateResources(r *corev1.ResourceRequirements, at *field.Path) {
 	limits, requests := at.Child("limits"), at.Child("requests")
 	for _, name := range slices.Sorted(maps.Keys(r.Limits)) {
-		f.quantity(name, r.Limits, limits)
+		f.validateQuantity(name, r.Limits, limits)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Requests)) {
-		f.quantity(name, r.Requests, requests)
+		f.validateQuantity(name, r.Requests, requests)
 		request := r.Requests[name]
 		limit, limited := r.Limits[name]
 		switch {
-		case !limited && !overcommitted(name):
+		case !limited && !isOvercommitAllowed(name):
 			f.required(limits, "Limit must be set for non overcommitable resources")
-		case limited && request.Cmp(limit) != 0 && !overcommitted(name):
+		case limited && request.Cmp(limit) != 0 && !isOvercommitAllowed(name):
 			f.invalid(requests, request.String(), fmt.Sprintf("must be equal to %s limit of %s", name, limit.String()))
 		case limited && request.Cmp(limit) > 0:
 			f.invalid(requests, request.String(),
@@ -419,12 +419,12 @@ func (f *found) resources(r *corev1.ResourceRequirements, at *field.Path) {
 
 // isOvercommitAllowed reports whether a resource can be overcommitted, which is true for native resources other than
 // huge pages.
-func overcommitted(name corev1.ResourceName) bool {
+func isOvercommitAllowed(name corev1.ResourceName) bool {
 	native := !strings.Contains(string(name), "/") || strings.Contains(string(name), corev1.ResourceDefaultNamespacePrefix)
 	return native && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix)
 }
 
-func (f *found) quantity(name corev1.ResourceName, list corev1.ResourceList, at *field.Path) {
+func (f *validator) validateQuantity(name corev1.ResourceName, list corev1.ResourceList, at *field.Path) {
 	here := at.Key(string(name))
 	if wrong := validation.IsQualifiedName(string(name)); len(wrong) > 0 {
 		f.invalid(here, name, wrong...)
@@ -440,7 +440,7 @@ func (f *found) quantity(name corev1.ResourceName, list corev1.ResourceList, at 
 	}
 	if q := list[name]; q.Sign() < 0 {
 		f.invalid(here, q.String(), "must be greater than or equal to 0")
-	} else if !overcommitted(name) && q.MilliValue()%1000 != 0 {
+	} else if !isOvercommitAllowed(name) && q.MilliValue()%1000 != 0 {
 		f.invalid(here, q, "must be an integer")
 	}
 }

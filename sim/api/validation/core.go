@@ -16,7 +16,7 @@ import (
 )
 
 // validateService follows the function of the same name in pkg/apis/core/validation/validation.go, v1.36.
-func (f *found) service(s *corev1.Service) {
+func (f *validator) validateService(s *corev1.Service) {
 	at := specPath()
 	headless := s.Spec.ClusterIP == corev1.ClusterIPNone
 	if len(s.Spec.Ports) == 0 && !headless && s.Spec.Type != corev1.ServiceTypeExternalName {
@@ -35,43 +35,43 @@ func (f *found) service(s *corev1.Service) {
 		if name := strings.TrimSuffix(s.Spec.ExternalName, "."); name == "" {
 			f.required(at.Child("externalName"), "")
 		} else {
-			f.subdomain(at.Child("externalName"), name)
+			f.validateDNSSubdomain(at.Child("externalName"), name)
 		}
 	}
 	names := map[string]bool{}
 	for i := range s.Spec.Ports {
-		f.servicePort(&s.Spec.Ports[i], len(s.Spec.Ports) > 1, names, at.Child("ports").Index(i))
+		f.validateServicePort(&s.Spec.Ports[i], len(s.Spec.Ports) > 1, names, at.Child("ports").Index(i))
 	}
-	f.labels(at.Child("selector"), s.Spec.Selector)
-	oneOf(f, at.Child("sessionAffinity"), s.Spec.SessionAffinity,
+	f.validateLabels(at.Child("selector"), s.Spec.Selector)
+	validateEnum(f, at.Child("sessionAffinity"), s.Spec.SessionAffinity,
 		corev1.ServiceAffinityClientIP, corev1.ServiceAffinityNone)
-	f.clusterIPs(s)
+	f.validateClusterIPs(s)
 	for i, ip := range s.Spec.ExternalIPs {
-		f.address(at.Child("externalIPs").Index(i), ip)
+		f.validateIP(at.Child("externalIPs").Index(i), ip)
 	}
-	oneOf(f, at.Child("type"), s.Spec.Type, corev1.ServiceTypeClusterIP, corev1.ServiceTypeExternalName,
+	validateEnum(f, at.Child("type"), s.Spec.Type, corev1.ServiceTypeClusterIP, corev1.ServiceTypeExternalName,
 		corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort)
-	f.servicePortsApart(s)
-	f.trafficPolicies(s)
+	f.validateUniqueServicePorts(s)
+	f.validateTrafficPolicies(s)
 }
 
-func (f *found) servicePort(p *corev1.ServicePort, named bool, names map[string]bool, at *field.Path) {
+func (f *validator) validateServicePort(p *corev1.ServicePort, named bool, names map[string]bool, at *field.Path) {
 	if p.Name != "" {
-		f.label(at.Child("name"), p.Name)
-		f.unique(at.Child("name"), names, p.Name)
+		f.validateDNSLabel(at.Child("name"), p.Name)
+		f.validateUnique(at.Child("name"), names, p.Name)
 	} else if named {
 		f.required(at.Child("name"), "")
 	}
 	f.invalid(at.Child("port"), p.Port, validation.IsValidPortNum(int(p.Port))...)
-	f.protocol(at.Child("protocol"), p.Protocol)
-	f.port(p.TargetPort, at.Child("targetPort"))
+	f.validateProtocol(at.Child("protocol"), p.Protocol)
+	f.validatePort(p.TargetPort, at.Child("targetPort"))
 	if p.AppProtocol != nil {
-		f.qualifiedName(at.Child("appProtocol"), *p.AppProtocol)
+		f.validateQualifiedName(at.Child("appProtocol"), *p.AppProtocol)
 	}
 }
 
 // validateUniqueServicePorts rejects duplicate ports and node ports, and node ports on a ClusterIP Service.
-func (f *found) servicePortsApart(s *corev1.Service) {
+func (f *validator) validateUniqueServicePorts(s *corev1.Service) {
 	type key struct {
 		protocol corev1.Protocol
 		number   int32
@@ -100,7 +100,7 @@ func (f *found) servicePortsApart(s *corev1.Service) {
 	}
 }
 
-func (f *found) clusterIPs(s *corev1.Service) {
+func (f *validator) validateClusterIPs(s *corev1.Service) {
 	if s.Spec.Type == corev1.ServiceTypeExternalName {
 		return
 	}
@@ -115,18 +115,18 @@ func (f *found) clusterIPs(s *corev1.Service) {
 			}
 			continue
 		}
-		f.address(at.Index(i), ip)
+		f.validateIP(at.Index(i), ip)
 	}
 }
 
 // validateIP checks that ip is a valid IP address.
-func (f *found) address(at *field.Path, ip string) {
+func (f *validator) validateIP(at *field.Path, ip string) {
 	if _, err := netip.ParseAddr(ip); err != nil {
 		f.invalid(at, ip, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)")
 	}
 }
 
-func (f *found) trafficPolicies(s *corev1.Service) {
+func (f *validator) validateTrafficPolicies(s *corev1.Service) {
 	nodePorts := s.Spec.Type == corev1.ServiceTypeLoadBalancer || s.Spec.Type == corev1.ServiceTypeNodePort
 	at := specPath().Child("externalTrafficPolicy")
 	if !nodePorts && !(s.Spec.Type == corev1.ServiceTypeClusterIP && len(s.Spec.ExternalIPs) > 0) {
@@ -134,14 +134,14 @@ func (f *found) trafficPolicies(s *corev1.Service) {
 			f.invalid(at, s.Spec.ExternalTrafficPolicy, "may only be set for externally-accessible services")
 		}
 	} else {
-		oneOf(f, at, s.Spec.ExternalTrafficPolicy,
+		validateEnum(f, at, s.Spec.ExternalTrafficPolicy,
 			corev1.ServiceExternalTrafficPolicyCluster, corev1.ServiceExternalTrafficPolicyLocal)
 	}
-	optional(f, specPath().Child("internalTrafficPolicy"), s.Spec.InternalTrafficPolicy,
+	validateOptionalEnum(f, specPath().Child("internalTrafficPolicy"), s.Spec.InternalTrafficPolicy,
 		corev1.ServiceInternalTrafficPolicyCluster, corev1.ServiceInternalTrafficPolicyLocal)
 }
 
-func (f *found) updatedService(s, old *corev1.Service) {
+func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
 	external := corev1.ServiceTypeExternalName
 	if old.Spec.Type != external && s.Spec.Type != external && old.Spec.ClusterIP != "" {
 		at := specPath().Child("clusterIPs").Index(0)
@@ -152,26 +152,26 @@ func (f *found) updatedService(s, old *corev1.Service) {
 			f.invalid(at, s.Spec.ClusterIPs, "may not change once set")
 		}
 	}
-	f.service(s)
+	f.validateService(s)
 }
 
 // validatePDB validates the spec of a PodDisruptionBudget (pkg/apis/policy/validation/validation.go, v1.36). Its name
 // is subject only to the generic metadata rules.
-func (f *found) budget(b *policyv1.PodDisruptionBudget) {
+func (f *validator) validatePDB(b *policyv1.PodDisruptionBudget) {
 	at := specPath()
 	if b.Spec.MinAvailable != nil && b.Spec.MaxUnavailable != nil {
 		f.invalid(at, b.Spec, "minAvailable and maxUnavailable cannot be both set")
 	}
-	f.countOrPercent(b.Spec.MinAvailable, at.Child("minAvailable"))
-	f.atMost100Percent(b.Spec.MinAvailable, at.Child("minAvailable"))
-	f.countOrPercent(b.Spec.MaxUnavailable, at.Child("maxUnavailable"))
-	f.atMost100Percent(b.Spec.MaxUnavailable, at.Child("maxUnavailable"))
-	f.selector(b.Spec.Selector, at.Child("selector"))
-	optional(f, at.Child("unhealthyPodEvictionPolicy"), b.Spec.UnhealthyPodEvictionPolicy,
+	f.validateIntOrPercent(b.Spec.MinAvailable, at.Child("minAvailable"))
+	f.validateAtMost100Percent(b.Spec.MinAvailable, at.Child("minAvailable"))
+	f.validateIntOrPercent(b.Spec.MaxUnavailable, at.Child("maxUnavailable"))
+	f.validateAtMost100Percent(b.Spec.MaxUnavailable, at.Child("maxUnavailable"))
+	f.validateSelector(b.Spec.Selector, at.Child("selector"))
+	validateOptionalEnum(f, at.Child("unhealthyPodEvictionPolicy"), b.Spec.UnhealthyPodEvictionPolicy,
 		policyv1.AlwaysAllow, policyv1.IfHealthyBudget)
 }
 
-func (f *found) lease(s *coordinationv1.LeaseSpec) {
+func (f *validator) validateLease(s *coordinationv1.LeaseSpec) {
 	if d := s.LeaseDurationSeconds; d != nil && *d <= 0 {
 		f.invalid(specPath().Child("leaseDurationSeconds"), d, "must be greater than 0")
 	}
@@ -180,22 +180,22 @@ func (f *found) lease(s *coordinationv1.LeaseSpec) {
 	}
 }
 
-func (f *found) endpointSlice(s *discoveryv1.EndpointSlice) {
-	oneOf(f, field.NewPath("addressType"), s.AddressType,
+func (f *validator) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
+	validateEnum(f, field.NewPath("addressType"), s.AddressType,
 		discoveryv1.AddressTypeFQDN, discoveryv1.AddressTypeIPv4, discoveryv1.AddressTypeIPv6)
 	names := map[string]bool{}
 	for i, p := range s.Ports {
 		at := field.NewPath("ports").Index(i)
 		if p.Name != nil {
 			if *p.Name != "" {
-				f.label(at.Child("name"), *p.Name)
+				f.validateDNSLabel(at.Child("name"), *p.Name)
 			}
-			f.unique(at.Child("name"), names, *p.Name)
+			f.validateUnique(at.Child("name"), names, *p.Name)
 		}
 		if p.Protocol == nil {
 			f.required(at.Child("protocol"), "")
 		} else {
-			f.protocol(at.Child("protocol"), *p.Protocol)
+			f.validateProtocol(at.Child("protocol"), *p.Protocol)
 		}
 	}
 	if len(s.Endpoints) > 1000 {
@@ -212,7 +212,7 @@ func (f *found) endpointSlice(s *discoveryv1.EndpointSlice) {
 // maxSecretSize is the size limit for the data of a Secret or ConfigMap: 1 MiB (pkg/apis/core/types.go).
 const maxSecretSize = 1 << 20
 
-func (f *found) configMap(c *corev1.ConfigMap) {
+func (f *validator) validateConfigMap(c *corev1.ConfigMap) {
 	total := 0
 	for _, key := range slices.Sorted(maps.Keys(c.Data)) {
 		at := field.NewPath("data").Key(key)
@@ -231,24 +231,24 @@ func (f *found) configMap(c *corev1.ConfigMap) {
 	}
 }
 
-const immutableOnce = "field is immutable when `immutable` is set"
+const immutableDataMessage = "field is immutable when `immutable` is set"
 
-func (f *found) updatedConfigMap(c, old *corev1.ConfigMap) {
+func (f *validator) validateConfigMapUpdate(c, old *corev1.ConfigMap) {
 	if old.Immutable != nil && *old.Immutable {
 		if c.Immutable == nil || !*c.Immutable {
-			f.forbidden(field.NewPath("immutable"), immutableOnce)
+			f.forbidden(field.NewPath("immutable"), immutableDataMessage)
 		}
 		if !maps.Equal(c.Data, old.Data) {
-			f.forbidden(field.NewPath("data"), immutableOnce)
+			f.forbidden(field.NewPath("data"), immutableDataMessage)
 		}
 		if !maps.EqualFunc(c.BinaryData, old.BinaryData, bytes.Equal) {
-			f.forbidden(field.NewPath("binaryData"), immutableOnce)
+			f.forbidden(field.NewPath("binaryData"), immutableDataMessage)
 		}
 	}
-	f.configMap(c)
+	f.validateConfigMap(c)
 }
 
-func (f *found) secret(s *corev1.Secret) {
+func (f *validator) validateSecret(s *corev1.Secret) {
 	at := field.NewPath("data")
 	total := 0
 	for _, key := range slices.Sorted(maps.Keys(s.Data)) {
@@ -280,23 +280,23 @@ func (f *found) secret(s *corev1.Secret) {
 	}
 }
 
-func (f *found) updatedSecret(s, old *corev1.Secret) {
-	f.immutable(field.NewPath("type"), s.Type, old.Type)
+func (f *validator) validateSecretUpdate(s, old *corev1.Secret) {
+	f.validateImmutable(field.NewPath("type"), s.Type, old.Type)
 	if old.Immutable != nil && *old.Immutable {
 		if s.Immutable == nil || !*s.Immutable {
-			f.forbidden(field.NewPath("immutable"), immutableOnce)
+			f.forbidden(field.NewPath("immutable"), immutableDataMessage)
 		}
 		if !maps.EqualFunc(s.Data, old.Data, bytes.Equal) {
-			f.forbidden(field.NewPath("data"), immutableOnce)
+			f.forbidden(field.NewPath("data"), immutableDataMessage)
 		}
 	}
-	f.secret(s)
+	f.validateSecret(s)
 }
 
 // validateEvent checks that an Event is in the namespace of its involved object, or in default if that object is
 // cluster-scoped (pkg/apis/core/validation/events.go).
-func (f *found) event(e *corev1.Event) {
-	f.meta(e, subdomainName)
+func (f *validator) validateEvent(e *corev1.Event) {
+	f.validateMeta(e, subdomainName)
 	about := e.InvolvedObject.Namespace
 	if about == "" {
 		about = corev1.NamespaceDefault
@@ -308,8 +308,8 @@ func (f *found) event(e *corev1.Event) {
 	}
 }
 
-func (f *found) updatedNode(n, old *corev1.Node) {
-	f.taints(n.Spec.Taints)
+func (f *validator) validateNodeUpdate(n, old *corev1.Node) {
+	f.validateTaints(n.Spec.Taints)
 	if len(old.Spec.PodCIDRs) > 0 && !slices.Equal(n.Spec.PodCIDRs, old.Spec.PodCIDRs) {
 		f.forbidden(specPath().Child("podCIDRs"), `node updates may not change podCIDR except from "" to valid`)
 	}
@@ -318,7 +318,7 @@ func (f *found) updatedNode(n, old *corev1.Node) {
 	}
 }
 
-func (f *found) binding(b *corev1.Binding) {
+func (f *validator) validateBinding(b *corev1.Binding) {
 	if b.Target.Kind != "" && b.Target.Kind != "Node" {
 		f.add(field.NotSupported(field.NewPath("target").Child("kind"), b.Target.Kind, []string{"Node", "<empty>"}))
 	}

@@ -8,7 +8,7 @@ import (
 
 // scheduleError returns the validation message for an invalid CronJob schedule, or "" if it is valid
 // (pkg/apis/batch/validation/validation.go validateScheduleFormat, v1.36).
-func schedule(text string) string {
+func scheduleError(text string) string {
 	if strings.Contains(text, "TZ") {
 		return "cannot use TZ or CRON_TZ in schedule, use timeZone field instead"
 	}

@@ -14,9 +14,9 @@ import (
 
 // EventV1 validates an events.k8s.io/v1 Event after its conversion to the core type. old is nil for a create.
 func EventV1(e, old *corev1.Event) field.ErrorList {
-	f := &found{}
+	f := &validator{}
 	if !e.EventTime.IsZero() {
-		f.eventReport(e)
+		f.validateEventReporting(e)
 	}
 	if s := e.Series; s != nil && (old == nil || !reflect.DeepEqual(s, old.Series)) {
 		if s.Count < 2 {
@@ -27,8 +27,8 @@ func EventV1(e, old *corev1.Event) field.ErrorList {
 		}
 	}
 	if old != nil {
-		f.eventUnchanged(e, old)
-		return f.list
+		f.validateEventUpdate(e, old)
+		return f.errs
 	}
 	if e.EventTime.IsZero() {
 		f.required(field.NewPath("eventTime"), "")
@@ -45,11 +45,11 @@ func EventV1(e, old *corev1.Event) field.ErrorList {
 	unset("lastTimestamp", e.LastTimestamp.IsZero())
 	unset("count", e.Count == 0)
 	unset("source", e.Source == corev1.EventSource{})
-	return f.list
+	return f.errs
 }
 
 // validateEventReporting validates an Event's reporting controller and instance, action, reason and message.
-func (f *found) eventReport(e *corev1.Event) {
+func (f *validator) validateEventReporting(e *corev1.Event) {
 	if e.ReportingController == "" {
 		f.required(field.NewPath("reportingController"), "")
 	}
@@ -70,9 +70,9 @@ func (f *found) eventReport(e *corev1.Event) {
 }
 
 // validateEventUpdate checks that an update changes only an Event's metadata and series.
-func (f *found) eventUnchanged(e, old *corev1.Event) {
+func (f *validator) validateEventUpdate(e, old *corev1.Event) {
 	same := func(name string, is, was any) {
-		f.list = append(f.list, apivalidation.ValidateImmutableField(is, was, field.NewPath(name))...)
+		f.errs = append(f.errs, apivalidation.ValidateImmutableField(is, was, field.NewPath(name))...)
 	}
 	same("involvedObject", e.InvolvedObject, old.InvolvedObject)
 	same("reason", e.Reason, old.Reason)

@@ -19,7 +19,7 @@ import (
 const maxIndexedParallelism = 100000
 
 // validateIndexedJob validates the Job fields that depend on the Indexed completion mode.
-func (f *found) indexedJob(s *batchv1.JobSpec, at *field.Path) {
+func (f *validator) validateIndexedJob(s *batchv1.JobSpec, at *field.Path) {
 	if s.MaxFailedIndexes != nil && s.BackoffLimitPerIndex == nil {
 		f.required(at.Child("backoffLimitPerIndex"), "when maxFailedIndexes is specified")
 	}
@@ -48,12 +48,12 @@ func (f *found) indexedJob(s *batchv1.JobSpec, at *field.Path) {
 		f.invalid(at.Child("maxFailedIndexes"), *s.MaxFailedIndexes, "must be less than or equal to completions")
 	}
 	if s.SuccessPolicy != nil {
-		f.successPolicy(s.SuccessPolicy, int(*s.Completions), at.Child("successPolicy").Child("rules"))
+		f.validateSuccessPolicy(s.SuccessPolicy, int(*s.Completions), at.Child("successPolicy").Child("rules"))
 	}
 }
 
 // validateIndexedJobName checks that the Job's name plus its highest index is a valid pod hostname.
-func (f *found) indexedName(j *batchv1.Job) {
+func (f *validator) validateIndexedJobName(j *batchv1.Job) {
 	mode, completions := j.Spec.CompletionMode, j.Spec.Completions
 	if mode == nil || *mode != batchv1.IndexedCompletion || completions == nil || *completions <= 0 {
 		return
@@ -64,7 +64,7 @@ func (f *found) indexedName(j *batchv1.Job) {
 	}
 }
 
-func (f *found) successPolicy(policy *batchv1.SuccessPolicy, completions int, at *field.Path) {
+func (f *validator) validateSuccessPolicy(policy *batchv1.SuccessPolicy, completions int, at *field.Path) {
 	if len(policy.Rules) == 0 {
 		f.required(at, "at least one rules must be specified when the successPolicy is specified")
 	}
@@ -80,7 +80,7 @@ func (f *found) successPolicy(policy *batchv1.SuccessPolicy, completions int, at
 				f.invalid(at.Child("succeededIndexes"), *rule.SucceededIndexes, "error parsing succeededIndexes: "+err.Error())
 			}
 		}
-		f.nonNegative32(at.Child("succeededCount"), rule.SucceededCount)
+		f.validateNonNegative32(at.Child("succeededCount"), rule.SucceededCount)
 		if rule.SucceededCount != nil && int(*rule.SucceededCount) > total {
 			of := "specified completions"
 			if rule.SucceededIndexes != nil {
@@ -126,7 +126,7 @@ func countIndexes(text string, end int) (total int, err error) {
 	return total, nil
 }
 
-func (f *found) podFailurePolicy(s *batchv1.JobSpec, at *field.Path) {
+func (f *validator) validatePodFailurePolicy(s *batchv1.JobSpec, at *field.Path) {
 	if s.PodFailurePolicy == nil {
 		return
 	}
@@ -141,15 +141,15 @@ func (f *found) podFailurePolicy(s *batchv1.JobSpec, at *field.Path) {
 		case rule.Action == batchv1.PodFailurePolicyActionFailIndex && s.BackoffLimitPerIndex == nil:
 			f.invalid(at.Child("action"), rule.Action, "requires the backoffLimitPerIndex to be set")
 		default:
-			optional(f, at.Child("action"), &rule.Action, actions...)
+			validateOptionalEnum(f, at.Child("action"), &rule.Action, actions...)
 		}
 		if rule.OnExitCodes != nil {
-			f.onExitCodes(rule.OnExitCodes, &s.Template.Spec, at.Child("onExitCodes"))
+			f.validateOnExitCodes(rule.OnExitCodes, &s.Template.Spec, at.Child("onExitCodes"))
 		}
 		for c := range rule.OnPodConditions {
 			pattern, at := &rule.OnPodConditions[c], at.Child("onPodConditions").Index(c)
-			f.qualifiedName(at.Child("type"), string(pattern.Type))
-			optional(f, at.Child("status"), &pattern.Status, corev1.ConditionFalse, corev1.ConditionTrue,
+			f.validateQualifiedName(at.Child("type"), string(pattern.Type))
+			validateOptionalEnum(f, at.Child("status"), &pattern.Status, corev1.ConditionFalse, corev1.ConditionTrue,
 				corev1.ConditionUnknown)
 		}
 		switch byCode, byCondition := rule.OnExitCodes != nil, len(rule.OnPodConditions) > 0; {
@@ -161,14 +161,14 @@ func (f *found) podFailurePolicy(s *batchv1.JobSpec, at *field.Path) {
 	}
 }
 
-func (f *found) onExitCodes(codes *batchv1.PodFailurePolicyOnExitCodesRequirement, pod *corev1.PodSpec,
+func (f *validator) validateOnExitCodes(codes *batchv1.PodFailurePolicyOnExitCodesRequirement, pod *corev1.PodSpec,
 	at *field.Path) {
 	operators := []batchv1.PodFailurePolicyOnExitCodesOperator{batchv1.PodFailurePolicyOnExitCodesOpIn,
 		batchv1.PodFailurePolicyOnExitCodesOpNotIn}
 	if codes.Operator == "" {
 		f.required(at.Child("operator"), fmt.Sprintf("valid values: %q", operators))
 	} else {
-		optional(f, at.Child("operator"), &codes.Operator, operators...)
+		validateOptionalEnum(f, at.Child("operator"), &codes.Operator, operators...)
 	}
 	named := func(c corev1.Container) bool { return c.Name == *codes.ContainerName }
 	if codes.ContainerName != nil && !slices.ContainsFunc(pod.Containers, named) &&

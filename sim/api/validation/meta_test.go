@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-func TestTheShortcutForEventsFindsWhatTheLibraryFinds(t *testing.T) {
+func TestMetadataFastPathMatchesLibrary(t *testing.T) {
 	all := []metav1.ObjectMeta{
 		{Namespace: "a"}, {Namespace: "a", Name: "E"}, {Namespace: "a", Name: "e", GenerateName: "E"},
 		{Namespace: "a", Name: "e", Generation: -1},
@@ -25,10 +25,10 @@ func TestTheShortcutForEventsFindsWhatTheLibraryFinds(t *testing.T) {
 		all = append(all, metav1.ObjectMeta{Namespace: namespace, Name: "e"})
 	}
 	for _, meta := range all {
-		event, f := &corev1.Event{ObjectMeta: meta}, &found{}
-		f.meta(event, subdomainName)
+		event, f := &corev1.Event{ObjectMeta: meta}, &validator{}
+		f.validateMeta(event, subdomainName)
 		want := apivalidation.ValidateObjectMetaAccessor(event, true, apivalidation.NameIsDNSSubdomain,
 			field.NewPath("metadata"))
-		assert.Equal(t, want.ToAggregate(), f.list.ToAggregate(), "%+v", meta)
+		assert.Equal(t, want.ToAggregate(), f.errs.ToAggregate(), "%+v", meta)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // The fast path in subdomainName must accept exactly the names that apimachinery accepts.
-func TestNamesAreAllowedAsTheLibraryDoes(t *testing.T) {
+func TestSubdomainNameMatchesLibrary(t *testing.T) {
 	names := []string{""}
 	for i := 0; len(names[i]) < 5; i++ {
 		for _, letter := range []string{"a", "7", "-", ".", "A"} {

@@ -17,12 +17,12 @@ import (
 // v1.36). Leaves out: tolerating existing values that an older release accepted.
 
 // validateIngress follows ValidateIngressSpec in pkg/apis/networking/validation.
-func (f *found) ingress(s *networkingv1.IngressSpec, at *field.Path) {
+func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path) {
 	if len(s.Rules) == 0 && s.DefaultBackend == nil {
 		f.invalid(at, s.Rules, "either `defaultBackend` or `rules` must be specified")
 	}
 	if s.DefaultBackend != nil {
-		f.ingressBackend(s.DefaultBackend, at.Child("defaultBackend"))
+		f.validateIngressBackend(s.DefaultBackend, at.Child("defaultBackend"))
 	}
 	for i := range s.Rules {
 		r, here := &s.Rules[i], at.Child("rules").Index(i)
@@ -30,7 +30,7 @@ func (f *found) ingress(s *networkingv1.IngressSpec, at *field.Path) {
 			f.invalid(here.Child("host"), r.Host, "must be a DNS name, not an IP address")
 		}
 		if r.Host != "" {
-			f.ingressHost(here.Child("host"), r.Host)
+			f.validateIngressHost(here.Child("host"), r.Host)
 		}
 		if r.HTTP == nil {
 			continue
@@ -40,37 +40,37 @@ func (f *found) ingress(s *networkingv1.IngressSpec, at *field.Path) {
 			f.required(paths, "")
 		}
 		for j := range r.HTTP.Paths {
-			f.ingressPath(&r.HTTP.Paths[j], paths.Index(j))
+			f.validateIngressPath(&r.HTTP.Paths[j], paths.Index(j))
 		}
 	}
 	for i := range s.TLS {
-		f.ingressTLS(&s.TLS[i], at.Child("tls").Index(i))
+		f.validateIngressTLS(&s.TLS[i], at.Child("tls").Index(i))
 	}
 	if c := s.IngressClassName; c != nil {
-		f.subdomain(at.Child("ingressClassName"), *c)
+		f.validateDNSSubdomain(at.Child("ingressClassName"), *c)
 	}
 }
 
 // validateIngressHost validates a host name whose first label may be a wildcard.
-func (f *found) ingressHost(at *field.Path, host string) {
+func (f *validator) validateIngressHost(at *field.Path, host string) {
 	if strings.Contains(host, "*") {
 		f.invalid(at, host, validation.IsWildcardDNS1123Subdomain(host)...)
 	} else {
-		f.subdomain(at, host)
+		f.validateDNSSubdomain(at, host)
 	}
 }
 
 // validateIngressTLS follows the upstream function of the same name.
-func (f *found) ingressTLS(t *networkingv1.IngressTLS, at *field.Path) {
+func (f *validator) validateIngressTLS(t *networkingv1.IngressTLS, at *field.Path) {
 	for i, host := range t.Hosts {
-		f.ingressHost(at.Child("hosts").Index(i), host)
+		f.validateIngressHost(at.Child("hosts").Index(i), host)
 	}
 	if t.SecretName != "" {
-		f.subdomain(at.Child("secretName"), t.SecretName)
+		f.validateDNSSubdomain(at.Child("secretName"), t.SecretName)
 	}
 }
 
-func (f *found) ingressPath(p *networkingv1.HTTPIngressPath, at *field.Path) {
+func (f *validator) validateIngressPath(p *networkingv1.HTTPIngressPath, at *field.Path) {
 	if p.PathType == nil {
 		f.required(at.Child("pathType"), "pathType must be specified")
 		return
@@ -98,15 +98,15 @@ func (f *found) ingressPath(p *networkingv1.HTTPIngressPath, at *field.Path) {
 		f.add(field.NotSupported(at.Child("pathType"), *p.PathType, []networkingv1.PathType{
 			networkingv1.PathTypeExact, networkingv1.PathTypeImplementationSpecific, networkingv1.PathTypePrefix}))
 	}
-	f.ingressBackend(&p.Backend, at.Child("backend"))
+	f.validateIngressBackend(&p.Backend, at.Child("backend"))
 }
 
-func (f *found) ingressBackend(b *networkingv1.IngressBackend, at *field.Path) {
+func (f *validator) validateIngressBackend(b *networkingv1.IngressBackend, at *field.Path) {
 	switch {
 	case b.Resource != nil && b.Service != nil:
 		f.invalid(at, "", "cannot set both resource and service backends")
 	case b.Resource != nil:
-		f.objectReference(b.Resource.APIGroup, b.Resource.Kind, b.Resource.Name, at.Child("resource"))
+		f.validateObjectReference(b.Resource.APIGroup, b.Resource.Kind, b.Resource.Name, at.Child("resource"))
 	case b.Service == nil:
 		f.invalid(at, "", "resource or service backend is required")
 	default:
@@ -114,7 +114,7 @@ func (f *found) ingressBackend(b *networkingv1.IngressBackend, at *field.Path) {
 		if b.Service.Name == "" {
 			f.required(at.Child("service").Child("name"), "")
 		} else {
-			f.label(at.Child("service").Child("name"), b.Service.Name)
+			f.validateDNSLabel(at.Child("service").Child("name"), b.Service.Name)
 		}
 		switch here := at.Child("service").Child("port"); {
 		case port.Name != "" && port.Number != 0:
@@ -130,16 +130,16 @@ func (f *found) ingressBackend(b *networkingv1.IngressBackend, at *field.Path) {
 }
 
 // validateObjectReference follows upstream's validateIngressTypedLocalObjectReference.
-func (f *found) objectReference(group *string, kind, name string, at *field.Path) {
+func (f *validator) validateObjectReference(group *string, kind, name string, at *field.Path) {
 	if group != nil {
-		f.subdomain(at.Child("apiGroup"), *group)
+		f.validateDNSSubdomain(at.Child("apiGroup"), *group)
 	}
-	f.pathSegment(at.Child("kind"), kind)
-	f.pathSegment(at.Child("name"), name)
+	f.validatePathSegment(at.Child("kind"), kind)
+	f.validatePathSegment(at.Child("name"), name)
 }
 
 // validatePathSegment validates a required name that is used as a URL path segment.
-func (f *found) pathSegment(at *field.Path, name string) {
+func (f *validator) validatePathSegment(at *field.Path, name string) {
 	if name == "" {
 		f.required(at, "")
 	} else {
@@ -148,7 +148,7 @@ func (f *found) pathSegment(at *field.Path, name string) {
 }
 
 // validateIngressClass follows upstream's validateIngressClassSpec.
-func (f *found) ingressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
+func (f *validator) validateIngressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
 	if s.Controller == "" {
 		f.required(at.Child("controller"), "")
 	} else {
@@ -158,36 +158,36 @@ func (f *found) ingressClass(s *networkingv1.IngressClassSpec, at *field.Path) {
 	if p == nil {
 		return
 	}
-	f.objectReference(p.APIGroup, p.Kind, p.Name, here)
+	f.validateObjectReference(p.APIGroup, p.Kind, p.Name, here)
 	const cluster, namespaced = networkingv1.IngressClassParametersReferenceScopeCluster,
 		networkingv1.IngressClassParametersReferenceScopeNamespace
 	switch scope := ptr.Deref(p.Scope, ""); {
 	case scope != cluster && scope != namespaced:
-		oneOf(f, here.Child("scope"), scope, cluster, namespaced)
+		validateEnum(f, here.Child("scope"), scope, cluster, namespaced)
 	case scope == cluster && p.Namespace != nil:
 		f.forbidden(here.Child("namespace"), "`parameters.scope` is set to 'Cluster'")
 	case scope == namespaced && p.Namespace == nil:
 		f.required(here.Child("namespace"), "`parameters.scope` is set to 'Namespace'")
 	case scope == namespaced:
-		f.label(here.Child("namespace"), *p.Namespace)
+		f.validateDNSLabel(here.Child("namespace"), *p.Namespace)
 	}
 }
 
 // validateNetworkPolicy follows ValidateNetworkPolicySpec in pkg/apis/networking/validation.
-func (f *found) networkPolicy(s *networkingv1.NetworkPolicySpec, at *field.Path) {
-	f.selector(&s.PodSelector, at.Child("podSelector"))
+func (f *validator) validateNetworkPolicy(s *networkingv1.NetworkPolicySpec, at *field.Path) {
+	f.validateSelector(&s.PodSelector, at.Child("podSelector"))
 	for i := range s.Ingress {
 		here := at.Child("ingress").Index(i)
-		f.policyPorts(s.Ingress[i].Ports, here.Child("ports"))
+		f.validatePolicyPorts(s.Ingress[i].Ports, here.Child("ports"))
 		for j := range s.Ingress[i].From {
-			f.peer(&s.Ingress[i].From[j], here.Child("from").Index(j))
+			f.validatePeer(&s.Ingress[i].From[j], here.Child("from").Index(j))
 		}
 	}
 	for i := range s.Egress {
 		here := at.Child("egress").Index(i)
-		f.policyPorts(s.Egress[i].Ports, here.Child("ports"))
+		f.validatePolicyPorts(s.Egress[i].Ports, here.Child("ports"))
 		for j := range s.Egress[i].To {
-			f.peer(&s.Egress[i].To[j], here.Child("to").Index(j))
+			f.validatePeer(&s.Egress[i].To[j], here.Child("to").Index(j))
 		}
 	}
 	for i, t := range s.PolicyTypes {
@@ -198,50 +198,50 @@ func (f *found) networkPolicy(s *networkingv1.NetworkPolicySpec, at *field.Path)
 	}
 }
 
-func (f *found) peer(p *networkingv1.NetworkPolicyPeer, at *field.Path) {
-	f.selector(p.PodSelector, at.Child("podSelector"))
-	f.selector(p.NamespaceSelector, at.Child("namespaceSelector"))
+func (f *validator) validatePeer(p *networkingv1.NetworkPolicyPeer, at *field.Path) {
+	f.validateSelector(p.PodSelector, at.Child("podSelector"))
+	f.validateSelector(p.NamespaceSelector, at.Child("namespaceSelector"))
 	switch {
 	case p.PodSelector == nil && p.NamespaceSelector == nil && p.IPBlock == nil:
 		f.required(at, "must specify a peer")
 	case p.IPBlock != nil && (p.PodSelector != nil || p.NamespaceSelector != nil):
 		f.forbidden(at, "may not specify both ipBlock and another peer")
 	case p.IPBlock != nil:
-		f.ipBlock(p.IPBlock, at.Child("ipBlock"))
+		f.validateIPBlock(p.IPBlock, at.Child("ipBlock"))
 	}
 }
 
 // validateIPBlock follows upstream's ValidateIPBlock.
-func (f *found) ipBlock(b *networkingv1.IPBlock, at *field.Path) {
+func (f *validator) validateIPBlock(b *networkingv1.IPBlock, at *field.Path) {
 	if b.CIDR == "" {
 		f.required(at.Child("cidr"), "")
 		return
 	}
 	all, err := netip.ParsePrefix(b.CIDR)
 	if err != nil {
-		f.invalid(at.Child("cidr"), b.CIDR, notCIDR)
+		f.invalid(at.Child("cidr"), b.CIDR, invalidCIDRMessage)
 		return
 	}
 	for i, except := range b.Except {
 		here := at.Child("except").Index(i)
 		if some, err := netip.ParsePrefix(except); err != nil {
-			f.invalid(here, except, notCIDR)
+			f.invalid(here, except, invalidCIDRMessage)
 		} else if !all.Contains(some.Addr()) || some.Bits() <= all.Bits() {
 			f.invalid(here, except, "must be a strict subset of `cidr`")
 		}
 	}
 }
 
-const notCIDR = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
+const invalidCIDRMessage = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
 
 // validatePolicyPorts validates each port as upstream's ValidateNetworkPolicyPort does.
-func (f *found) policyPorts(ports []networkingv1.NetworkPolicyPort, at *field.Path) {
+func (f *validator) validatePolicyPorts(ports []networkingv1.NetworkPolicyPort, at *field.Path) {
 	for i, port := range ports {
 		here := at.Index(i)
-		optional(f, here.Child("protocol"), port.Protocol, corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP)
+		validateOptionalEnum(f, here.Child("protocol"), port.Protocol, corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP)
 		last := here.Child("endPort")
 		if port.Port != nil {
-			f.port(*port.Port, here.Child("port"))
+			f.validatePort(*port.Port, here.Child("port"))
 		}
 		switch end := port.EndPort; {
 		case end == nil:

@@ -16,8 +16,8 @@ import (
 )
 
 // validatePodCreate follows ValidatePodCreate in pkg/apis/core/validation/validation.go, v1.36.
-func (f *found) createdPod(p *corev1.Pod) {
-	f.podMetadataAndSpec(p)
+func (f *validator) validatePodCreate(p *corev1.Pod) {
+	f.validatePodMetadataAndSpec(p)
 	if len(p.Spec.EphemeralContainers) > 0 {
 		f.forbidden(specPath().Child("ephemeralContainers"), "cannot be set on create")
 	}
@@ -26,10 +26,10 @@ func (f *found) createdPod(p *corev1.Pod) {
 	}
 }
 
-func (f *found) podMetadataAndSpec(p *corev1.Pod) {
-	f.meta(p, subdomainName)
-	f.podAnnotations(p.Annotations, &p.Spec, field.NewPath("metadata", "annotations"))
-	f.podSpec(&p.Spec, specPath(), true)
+func (f *validator) validatePodMetadataAndSpec(p *corev1.Pod) {
+	f.validateMeta(p, subdomainName)
+	f.validatePodAnnotations(p.Annotations, &p.Spec, field.NewPath("metadata", "annotations"))
+	f.validatePodSpec(&p.Spec, specPath(), true)
 	if p.Spec.ServiceAccountName != "" {
 		return
 	}
@@ -47,7 +47,7 @@ func (f *found) podMetadataAndSpec(p *corev1.Pod) {
 }
 
 // validatePodAnnotations validates the pod annotations that act as fields (upstream's ValidatePodSpecificAnnotations).
-func (f *found) podAnnotations(annotations map[string]string, s *corev1.PodSpec, at *field.Path) {
+func (f *validator) validatePodAnnotations(annotations map[string]string, s *corev1.PodSpec, at *field.Path) {
 	var keys []string
 	for key := range annotations { // any order: the keys are sorted below
 		if strings.Contains(key, ".kubernetes.io/") {
@@ -81,72 +81,72 @@ func (f *found) podAnnotations(annotations map[string]string, s *corev1.PodSpec,
 }
 
 // validatePodTemplate follows upstream's ValidatePodTemplateSpec.
-func (f *found) podTemplate(t *corev1.PodTemplateSpec, at *field.Path) {
-	f.labels(at.Child("labels"), t.Labels)
-	f.annotations(at.Child("annotations"), t.Annotations)
-	f.podAnnotations(t.Annotations, &t.Spec, at.Child("annotations"))
-	f.podSpec(&t.Spec, at.Child("spec"), false)
+func (f *validator) validatePodTemplate(t *corev1.PodTemplateSpec, at *field.Path) {
+	f.validateLabels(at.Child("labels"), t.Labels)
+	f.validateAnnotations(at.Child("annotations"), t.Annotations)
+	f.validatePodAnnotations(t.Annotations, &t.Spec, at.Child("annotations"))
+	f.validatePodSpec(&t.Spec, at.Child("spec"), false)
 	if len(t.Spec.EphemeralContainers) > 0 {
 		f.forbidden(at.Child("spec").Child("ephemeralContainers"), "ephemeral containers not allowed in pod template")
 	}
 }
 
 // validatePodSpec validates the spec of a pod or pod template.
-func (f *found) podSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
+func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	if s.TerminationGracePeriodSeconds == nil {
 		f.required(at.Child("terminationGracePeriodSeconds"), "")
 	}
-	volumes := f.volumes(s.Volumes, at.Child("volumes"))
-	f.containers(s, volumes, at.Child("containers"))
-	f.initContainers(s, volumes, at.Child("initContainers"))
+	volumes := f.validateVolumes(s.Volumes, at.Child("volumes"))
+	f.validateContainers(s, volumes, at.Child("containers"))
+	f.validateInitContainers(s, volumes, at.Child("initContainers"))
 	if s.HostNetwork {
-		f.hostNetworkPorts(s, at.Child("containers"), isPod)
+		f.validateHostNetworkPorts(s, at.Child("containers"), isPod)
 	}
-	oneOf(f, at.Child("restartPolicy"), s.RestartPolicy,
+	validateEnum(f, at.Child("restartPolicy"), s.RestartPolicy,
 		corev1.RestartPolicyAlways, corev1.RestartPolicyOnFailure, corev1.RestartPolicyNever)
-	oneOf(f, at.Child("dnsPolicy"), s.DNSPolicy,
+	validateEnum(f, at.Child("dnsPolicy"), s.DNSPolicy,
 		corev1.DNSClusterFirstWithHostNet, corev1.DNSClusterFirst, corev1.DNSDefault, corev1.DNSNone)
-	f.labels(at.Child("nodeSelector"), s.NodeSelector)
-	f.affinity(s.Affinity, at.Child("affinity"))
+	f.validateLabels(at.Child("nodeSelector"), s.NodeSelector)
+	f.validateAffinity(s.Affinity, at.Child("affinity"))
 	for i, g := range s.ReadinessGates {
-		f.qualifiedName(at.Child("readinessGates").Index(i).Child("conditionType"), string(g.ConditionType))
+		f.validateQualifiedName(at.Child("readinessGates").Index(i).Child("conditionType"), string(g.ConditionType))
 	}
 	gates := map[string]bool{}
 	for i, g := range s.SchedulingGates {
-		f.qualifiedName(at.Child("schedulingGates").Index(i), g.Name)
-		f.unique(at.Child("schedulingGates").Index(i), gates, g.Name)
+		f.validateQualifiedName(at.Child("schedulingGates").Index(i), g.Name)
+		f.validateUnique(at.Child("schedulingGates").Index(i), gates, g.Name)
 	}
-	f.topologySpread(s.TopologySpreadConstraints, at.Child("topologySpreadConstraints"))
-	f.podNames(s, at)
+	f.validateTopologySpread(s.TopologySpreadConstraints, at.Child("topologySpreadConstraints"))
+	f.validatePodNames(s, at)
 	if d := s.ActiveDeadlineSeconds; d != nil && (*d < 1 || *d > math.MaxInt32) {
 		f.invalid(at.Child("activeDeadlineSeconds"), *d, validation.InclusiveRangeError(1, math.MaxInt32))
 	}
-	f.tolerations(s.Tolerations, at.Child("tolerations"))
+	f.validateTolerations(s.Tolerations, at.Child("tolerations"))
 	if s.PriorityClassName != "" {
-		f.subdomain(at.Child("priorityClassName"), s.PriorityClassName)
+		f.validateDNSSubdomain(at.Child("priorityClassName"), s.PriorityClassName)
 	}
-	optional(f, at.Child("preemptionPolicy"), s.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
+	validateOptionalEnum(f, at.Child("preemptionPolicy"), s.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
 }
 
 // validatePodNames validates the service account name, node name, hostname and subdomain of a pod spec.
-func (f *found) podNames(s *corev1.PodSpec, at *field.Path) {
+func (f *validator) validatePodNames(s *corev1.PodSpec, at *field.Path) {
 	if s.ServiceAccountName != "" {
-		f.subdomain(at.Child("serviceAccountName"), s.ServiceAccountName)
+		f.validateDNSSubdomain(at.Child("serviceAccountName"), s.ServiceAccountName)
 	}
 	if s.NodeName != "" {
-		f.subdomain(at.Child("nodeName"), s.NodeName)
+		f.validateDNSSubdomain(at.Child("nodeName"), s.NodeName)
 	}
 	if s.Hostname != "" {
-		f.label(at.Child("hostname"), s.Hostname)
+		f.validateDNSLabel(at.Child("hostname"), s.Hostname)
 	}
 	if s.Subdomain != "" {
-		f.label(at.Child("subdomain"), s.Subdomain)
+		f.validateDNSLabel(at.Child("subdomain"), s.Subdomain)
 	}
 }
 
 // validateHostNetworkPorts checks that each hostPort equals its containerPort. A template may omit hostPort, which is
 // then defaulted in the pod.
-func (f *found) hostNetworkPorts(s *corev1.PodSpec, at *field.Path, isPod bool) {
+func (f *validator) validateHostNetworkPorts(s *corev1.PodSpec, at *field.Path, isPod bool) {
 	for i := range s.Containers {
 		for j, p := range s.Containers[i].Ports {
 			if (isPod || p.HostPort != 0) && p.HostPort != p.ContainerPort {
@@ -159,31 +159,31 @@ func (f *found) hostNetworkPorts(s *corev1.PodSpec, at *field.Path, isPod bool) 
 
 // validateVolumes validates volume names and the sources of common volume types. It returns the names of the valid
 // volumes.
-func (f *found) volumes(volumes []corev1.Volume, at *field.Path) map[string]bool {
+func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) map[string]bool {
 	if len(volumes) == 0 {
 		return nil
 	}
 	names := make(map[string]bool, len(volumes))
 	for i := range volumes {
 		v, here := &volumes[i], at.Index(i)
-		before := len(f.list)
-		f.volumeSource(&v.VolumeSource, here)
+		before := len(f.errs)
+		f.validateVolumeSource(&v.VolumeSource, here)
 		if v.Name == "" {
 			f.required(here.Child("name"), "")
 		} else {
-			f.label(here.Child("name"), v.Name)
+			f.validateDNSLabel(here.Child("name"), v.Name)
 		}
 		if names[v.Name] {
 			f.add(field.Duplicate(here.Child("name"), v.Name))
 		}
-		if len(f.list) == before {
+		if len(f.errs) == before {
 			names[v.Name] = true
 		}
 	}
 	return names
 }
 
-func (f *found) volumeSource(s *corev1.VolumeSource, at *field.Path) {
+func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
 	if s.EmptyDir != nil && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
 		f.forbidden(at.Child("emptyDir").Child("sizeLimit"), "SizeLimit field must be a valid resource quantity")
 	}
@@ -214,15 +214,15 @@ func (f *found) volumeSource(s *corev1.VolumeSource, at *field.Path) {
 
 // validatePodUpdate checks that an update changes only the few mutable fields of a pod spec (upstream's
 // ValidatePodUpdate).
-func (f *found) updatedPod(p, old *corev1.Pod) {
-	f.podMetadataAndSpec(p)
-	if !f.sameContainers(p.Spec.Containers, old.Spec.Containers, specPath().Child("containers")) ||
-		!f.sameContainers(p.Spec.InitContainers, old.Spec.InitContainers, specPath().Child("initContainers")) ||
-		!f.shorterDeadline(p.Spec.ActiveDeadlineSeconds, old.Spec.ActiveDeadlineSeconds) {
+func (f *validator) validatePodUpdate(p, old *corev1.Pod) {
+	f.validatePodMetadataAndSpec(p)
+	if !f.validateContainerUpdates(p.Spec.Containers, old.Spec.Containers, specPath().Child("containers")) ||
+		!f.validateContainerUpdates(p.Spec.InitContainers, old.Spec.InitContainers, specPath().Child("initContainers")) ||
+		!f.validateDeadlineUpdate(p.Spec.ActiveDeadlineSeconds, old.Spec.ActiveDeadlineSeconds) {
 		return
 	}
-	f.addedTolerations(p.Spec.Tolerations, old.Spec.Tolerations)
-	f.deletedGates(p.Spec.SchedulingGates, old.Spec.SchedulingGates)
+	f.validateTolerationUpdate(p.Spec.Tolerations, old.Spec.Tolerations)
+	f.validateSchedulingGateUpdate(p.Spec.SchedulingGates, old.Spec.SchedulingGates)
 	if equality.Semantic.DeepEqual(p.Spec, old.Spec) {
 		return
 	}
@@ -241,21 +241,21 @@ func (f *found) updatedPod(p, old *corev1.Pod) {
 		munged.TerminationGracePeriodSeconds = was
 	}
 	if len(old.Spec.SchedulingGates) > 0 {
-		f.gatedPod(munged, &old.Spec)
+		f.validateGatedPodUpdate(munged, &old.Spec)
 	}
 	if !equality.Semantic.DeepEqual(*munged, old.Spec) {
-		f.forbidden(specPath(), fmt.Sprintf("pod updates may not change fields other than %s\n%v", updatable,
+		f.forbidden(specPath(), fmt.Sprintf("pod updates may not change fields other than %s\n%v", updatablePodFields,
 			diff.Diff(old.Spec, *munged)))
 	}
 }
 
-const updatable = "`spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`," +
+const updatablePodFields = "`spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`," +
 	"`spec.tolerations` (only additions to existing tolerations)," +
 	"`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)"
 
 // validateContainerUpdates validates updated container images. It reports false if containers were added or removed, so
 // that the lists cannot be compared.
-func (f *found) sameContainers(list, old []corev1.Container, at *field.Path) bool {
+func (f *validator) validateContainerUpdates(list, old []corev1.Container, at *field.Path) bool {
 	if len(list) != len(old) {
 		f.forbidden(at, "pod updates may not add or remove containers")
 		return false
@@ -271,7 +271,7 @@ func (f *found) sameContainers(list, old []corev1.Container, at *field.Path) boo
 	return true
 }
 
-func (f *found) shorterDeadline(d, old *int64) bool {
+func (f *validator) validateDeadlineUpdate(d, old *int64) bool {
 	at := specPath().Child("activeDeadlineSeconds")
 	switch {
 	case d == nil && old != nil:
@@ -287,7 +287,7 @@ func (f *found) shorterDeadline(d, old *int64) bool {
 }
 
 // validateTolerationUpdate allows only adding tolerations and changing their tolerationSeconds.
-func (f *found) addedTolerations(list, old []corev1.Toleration) {
+func (f *validator) validateTolerationUpdate(list, old []corev1.Toleration) {
 	for _, was := range old {
 		kept := false
 		for _, t := range list {
@@ -302,7 +302,7 @@ func (f *found) addedTolerations(list, old []corev1.Toleration) {
 	}
 }
 
-func (f *found) deletedGates(list, old []corev1.PodSchedulingGate) {
+func (f *validator) validateSchedulingGateUpdate(list, old []corev1.PodSchedulingGate) {
 	had := make(map[string]bool, len(old))
 	for _, g := range old {
 		had[g.Name] = true
@@ -317,7 +317,7 @@ func (f *found) deletedGates(list, old []corev1.PodSchedulingGate) {
 
 // validateGatedPodUpdate allows adding node selection constraints while a scheduling gate holds the pod. It resets the
 // fields that may change in munged to their old values.
-func (f *found) gatedPod(munged, old *corev1.PodSpec) {
+func (f *validator) validateGatedPodUpdate(munged, old *corev1.PodSpec) {
 	for _, key := range slices.Sorted(maps.Keys(old.NodeSelector)) {
 		if value, kept := munged.NodeSelector[key]; !kept || value != old.NodeSelector[key] {
 			f.invalid(specPath().Child("nodeSelector"), munged.NodeSelector,

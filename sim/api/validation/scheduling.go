@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-func (f *found) tolerations(list []corev1.Toleration, at *field.Path) {
+func (f *validator) validateTolerations(list []corev1.Toleration, at *field.Path) {
 	for i, t := range list {
 		if (t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable) && t.Value == "" &&
 			t.Operator == corev1.TolerationOpExists && t.Effect == corev1.TaintEffectNoExecute {
@@ -21,7 +21,7 @@ func (f *found) tolerations(list []corev1.Toleration, at *field.Path) {
 		}
 		here := at.Index(i)
 		if t.Key != "" {
-			f.labelName(here.Child("key"), t.Key)
+			f.validateLabelName(here.Child("key"), t.Key)
 		} else if t.Operator != corev1.TolerationOpExists {
 			f.invalid(here.Child("operator"), t.Operator,
 				"operator must be Exists when `key` is empty, which means \"match all values and all keys\"")
@@ -43,25 +43,25 @@ func (f *found) tolerations(list []corev1.Toleration, at *field.Path) {
 				[]corev1.TolerationOperator{corev1.TolerationOpEqual, corev1.TolerationOpExists}))
 		}
 		if t.Effect != "" {
-			f.taintEffect(t.Effect, here.Child("effect"))
+			f.validateTaintEffect(t.Effect, here.Child("effect"))
 		}
 	}
 }
 
-func (f *found) taintEffect(effect corev1.TaintEffect, at *field.Path) {
-	oneOf(f, at, effect, corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute)
+func (f *validator) validateTaintEffect(effect corev1.TaintEffect, at *field.Path) {
+	validateEnum(f, at, effect, corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute)
 }
 
 // validateTaints validates a Node's taints. Like upstream, it reports errors under metadata.taints.
-func (f *found) taints(taints []corev1.Taint) {
+func (f *validator) validateTaints(taints []corev1.Taint) {
 	seen := map[string]bool{}
 	for i, t := range taints {
 		here := field.NewPath("metadata").Child("taints").Index(i)
-		f.labelName(here.Child("key"), t.Key)
+		f.validateLabelName(here.Child("key"), t.Key)
 		if messages := validation.IsValidLabelValue(t.Value); len(messages) > 0 {
 			f.invalid(here.Child("value"), t.Value, strings.Join(messages, ";"))
 		}
-		f.taintEffect(t.Effect, here.Child("effect"))
+		f.validateTaintEffect(t.Effect, here.Child("effect"))
 		key := string(t.Effect) + " " + t.Key
 		if seen[key] {
 			duplicate := field.Duplicate(here, t)
@@ -72,7 +72,7 @@ func (f *found) taints(taints []corev1.Taint) {
 	}
 }
 
-func (f *found) affinity(a *corev1.Affinity, at *field.Path) {
+func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 	if a == nil {
 		return
 	}
@@ -84,33 +84,33 @@ func (f *found) affinity(a *corev1.Affinity, at *field.Path) {
 				f.required(terms, "must have at least one node selector term")
 			}
 			for i := range r.NodeSelectorTerms {
-				f.nodeSelectorTerm(&r.NodeSelectorTerms[i], terms.Index(i))
+				f.validateNodeSelectorTerm(&r.NodeSelectorTerms[i], terms.Index(i))
 			}
 		}
 		for i := range n.PreferredDuringSchedulingIgnoredDuringExecution {
 			p := &n.PreferredDuringSchedulingIgnoredDuringExecution[i]
 			term := here.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
-			f.weight(p.Weight, term.Child("weight"))
-			f.nodeSelectorTerm(&p.Preference, term.Child("preference"))
+			f.validateWeight(p.Weight, term.Child("weight"))
+			f.validateNodeSelectorTerm(&p.Preference, term.Child("preference"))
 		}
 	}
 	if p := a.PodAffinity; p != nil {
-		f.podAffinityTerms(p.RequiredDuringSchedulingIgnoredDuringExecution,
+		f.validatePodAffinityTerms(p.RequiredDuringSchedulingIgnoredDuringExecution,
 			p.PreferredDuringSchedulingIgnoredDuringExecution, at.Child("podAffinity"))
 	}
 	if p := a.PodAntiAffinity; p != nil {
-		f.podAffinityTerms(p.RequiredDuringSchedulingIgnoredDuringExecution,
+		f.validatePodAffinityTerms(p.RequiredDuringSchedulingIgnoredDuringExecution,
 			p.PreferredDuringSchedulingIgnoredDuringExecution, at.Child("podAntiAffinity"))
 	}
 }
 
-func (f *found) weight(weight int32, at *field.Path) {
+func (f *validator) validateWeight(weight int32, at *field.Path) {
 	if weight <= 0 || weight > 100 {
 		f.invalid(at, weight, "must be in the range 1-100")
 	}
 }
 
-func (f *found) nodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
+func (f *validator) validateNodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
 	for i, r := range t.MatchExpressions {
 		here := at.Child("matchExpressions").Index(i)
 		switch r.Operator {
@@ -129,7 +129,7 @@ func (f *found) nodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
 		default:
 			f.invalid(here.Child("operator"), r.Operator, "not a valid selector operator")
 		}
-		f.labelName(here.Child("key"), r.Key)
+		f.validateLabelName(here.Child("key"), r.Key)
 	}
 	for i, r := range t.MatchFields {
 		here := at.Child("matchFields").Index(i)
@@ -144,35 +144,35 @@ func (f *found) nodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
 	}
 }
 
-func (f *found) podAffinityTerms(required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm,
+func (f *validator) validatePodAffinityTerms(required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm,
 	at *field.Path) {
 	for i := range required {
-		f.podAffinityTerm(&required[i], at.Child("requiredDuringSchedulingIgnoredDuringExecution").Index(i))
+		f.validatePodAffinityTerm(&required[i], at.Child("requiredDuringSchedulingIgnoredDuringExecution").Index(i))
 	}
 	for i := range preferred {
 		here := at.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
-		f.weight(preferred[i].Weight, here.Child("weight"))
-		f.podAffinityTerm(&preferred[i].PodAffinityTerm, here.Child("podAffinityTerm"))
+		f.validateWeight(preferred[i].Weight, here.Child("weight"))
+		f.validatePodAffinityTerm(&preferred[i].PodAffinityTerm, here.Child("podAffinityTerm"))
 	}
 }
 
-func (f *found) podAffinityTerm(t *corev1.PodAffinityTerm, at *field.Path) {
-	f.selector(t.LabelSelector, at.Child("labelSelector"))
-	f.selector(t.NamespaceSelector, at.Child("namespaceSelector"))
+func (f *validator) validatePodAffinityTerm(t *corev1.PodAffinityTerm, at *field.Path) {
+	f.validateSelector(t.LabelSelector, at.Child("labelSelector"))
+	f.validateSelector(t.NamespaceSelector, at.Child("namespaceSelector"))
 	for _, name := range t.Namespaces {
-		f.label(at.Child("namespace"), name)
+		f.validateDNSLabel(at.Child("namespace"), name)
 	}
 	if t.TopologyKey == "" {
 		f.required(at.Child("topologyKey"), "can not be empty")
 	}
-	f.labelName(at.Child("topologyKey"), t.TopologyKey)
+	f.validateLabelName(at.Child("topologyKey"), t.TopologyKey)
 }
 
-func (f *found) selector(s *metav1.LabelSelector, at *field.Path) {
+func (f *validator) validateSelector(s *metav1.LabelSelector, at *field.Path) {
 	f.add(metavalidation.ValidateLabelSelector(s, metavalidation.LabelSelectorValidationOptions{}, at)...)
 }
 
-func (f *found) topologySpread(list []corev1.TopologySpreadConstraint, at *field.Path) {
+func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstraint, at *field.Path) {
 	for i, c := range list {
 		here := at.Index(i)
 		if c.MaxSkew <= 0 {
@@ -201,33 +201,33 @@ func (f *found) topologySpread(list []corev1.TopologySpreadConstraint, at *field
 					corev1.DoNotSchedule, c.WhenUnsatisfiable))
 			}
 		}
-		optional(f, here.Child("nodeAffinityPolicy"), c.NodeAffinityPolicy,
+		validateOptionalEnum(f, here.Child("nodeAffinityPolicy"), c.NodeAffinityPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
-		optional(f, here.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
+		validateOptionalEnum(f, here.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
-		f.selector(c.LabelSelector, here.Child("labelSelector"))
+		f.validateSelector(c.LabelSelector, here.Child("labelSelector"))
 	}
 }
 
 // highestUserPriority is the maximum value of a user-defined PriorityClass (pkg/apis/scheduling/types.go).
 const highestUserPriority = 1_000_000_000
 
-func (f *found) priorityClass(c *schedulingv1.PriorityClass) {
+func (f *validator) validatePriorityClass(c *schedulingv1.PriorityClass) {
 	if strings.HasPrefix(c.Name, "system-") {
 		known := map[string]int32{"system-cluster-critical": 2 * highestUserPriority,
 			"system-node-critical": 2*highestUserPriority + 1000}
 		if value, ok := known[c.Name]; !ok || c.Value != value || c.GlobalDefault {
 			f.forbidden(field.NewPath("metadata").Child("name"), "priority class names with 'system-' prefix are reserved for "+
-				"system use only. error: "+reservedClass(c, value, ok))
+				"system use only. error: "+systemClassError(c, value, ok))
 		}
 	} else if c.Value > highestUserPriority {
 		f.forbidden(field.NewPath("value"),
 			"maximum allowed value of a user defined priority is "+strconv.Itoa(highestUserPriority))
 	}
-	optional(f, field.NewPath("preemptionPolicy"), c.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
+	validateOptionalEnum(f, field.NewPath("preemptionPolicy"), c.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
 }
 
-func reservedClass(c *schedulingv1.PriorityClass, value int32, known bool) string {
+func systemClassError(c *schedulingv1.PriorityClass, value int32, known bool) string {
 	switch {
 	case !known:
 		return fmt.Sprintf("%v is not a known system priority class", c.Name)
@@ -237,9 +237,9 @@ func reservedClass(c *schedulingv1.PriorityClass, value int32, known bool) strin
 	return fmt.Sprintf("globalDefault of %v PriorityClass must be %v", c.Name, false)
 }
 
-func (f *found) updatedPriorityClass(c, old *schedulingv1.PriorityClass) {
+func (f *validator) validatePriorityClassUpdate(c, old *schedulingv1.PriorityClass) {
 	if c.Value != old.Value {
 		f.forbidden(field.NewPath("value"), "may not be changed in an update.")
 	}
-	f.immutable(field.NewPath("preemptionPolicy"), c.PreemptionPolicy, old.PreemptionPolicy)
+	f.validateImmutable(field.NewPath("preemptionPolicy"), c.PreemptionPolicy, old.PreemptionPolicy)
 }

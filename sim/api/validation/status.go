@@ -8,7 +8,7 @@ import (
 )
 
 // validateStatusUpdate validates an update of the status subresource.
-func (f *found) status(obj, old runtime.Object) {
+func (f *validator) validateStatusUpdate(obj, old runtime.Object) {
 	at := field.NewPath("status")
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -18,47 +18,47 @@ func (f *found) status(obj, old runtime.Object) {
 		}
 	case *appsv1.Deployment:
 		s := &o.Status
-		f.nonNegative(at.Child("replicas"), int64(s.Replicas))
-		f.atMost(at.Child("updatedReplicas"), s.UpdatedReplicas, s.Replicas)
-		f.atMost(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
-		f.atMost(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
-		f.availableAreReady(s.AvailableReplicas, s.ReadyReplicas)
-		f.notDecremented(s.CollisionCount, old.(*appsv1.Deployment).Status.CollisionCount)
+		f.validateNonNegative(at.Child("replicas"), int64(s.Replicas))
+		f.validateReplicaCount(at.Child("updatedReplicas"), s.UpdatedReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
+		f.validateAvailableReplicas(s.AvailableReplicas, s.ReadyReplicas)
+		f.validateCollisionCount(s.CollisionCount, old.(*appsv1.Deployment).Status.CollisionCount)
 	case *appsv1.ReplicaSet:
 		s := &o.Status
-		f.nonNegative(at.Child("replicas"), int64(s.Replicas))
-		f.atMost(at.Child("fullyLabeledReplicas"), s.FullyLabeledReplicas, s.Replicas)
-		f.atMost(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
-		f.atMost(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
-		f.availableAreReady(s.AvailableReplicas, s.ReadyReplicas)
+		f.validateNonNegative(at.Child("replicas"), int64(s.Replicas))
+		f.validateReplicaCount(at.Child("fullyLabeledReplicas"), s.FullyLabeledReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
+		f.validateAvailableReplicas(s.AvailableReplicas, s.ReadyReplicas)
 	case *appsv1.StatefulSet:
 		s := &o.Status
-		f.nonNegative(at.Child("replicas"), int64(s.Replicas))
-		f.atMost(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
-		f.atMost(at.Child("currentReplicas"), s.CurrentReplicas, s.Replicas)
-		f.atMost(at.Child("updatedReplicas"), s.UpdatedReplicas, s.Replicas)
-		f.atMost(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
-		f.availableAreReady(s.AvailableReplicas, s.ReadyReplicas)
-		f.notDecremented(s.CollisionCount, old.(*appsv1.StatefulSet).Status.CollisionCount)
+		f.validateNonNegative(at.Child("replicas"), int64(s.Replicas))
+		f.validateReplicaCount(at.Child("readyReplicas"), s.ReadyReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("currentReplicas"), s.CurrentReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("updatedReplicas"), s.UpdatedReplicas, s.Replicas)
+		f.validateReplicaCount(at.Child("availableReplicas"), s.AvailableReplicas, s.Replicas)
+		f.validateAvailableReplicas(s.AvailableReplicas, s.ReadyReplicas)
+		f.validateCollisionCount(s.CollisionCount, old.(*appsv1.StatefulSet).Status.CollisionCount)
 	case *appsv1.DaemonSet:
-		f.notDecremented(o.Status.CollisionCount, old.(*appsv1.DaemonSet).Status.CollisionCount)
+		f.validateCollisionCount(o.Status.CollisionCount, old.(*appsv1.DaemonSet).Status.CollisionCount)
 	}
 }
 
-func (f *found) atMost(at *field.Path, count, replicas int32) {
-	f.nonNegative(at, int64(count))
+func (f *validator) validateReplicaCount(at *field.Path, count, replicas int32) {
+	f.validateNonNegative(at, int64(count))
 	if count > replicas {
 		f.invalid(at, count, "cannot be greater than status.replicas")
 	}
 }
 
-func (f *found) availableAreReady(available, ready int32) {
+func (f *validator) validateAvailableReplicas(available, ready int32) {
 	if available > ready {
 		f.invalid(field.NewPath("status").Child("availableReplicas"), available, "cannot be greater than readyReplicas")
 	}
 }
 
-func (f *found) notDecremented(count, old *int32) {
+func (f *validator) validateCollisionCount(count, old *int32) {
 	if old != nil && (count == nil || *count < *old) {
 		var value int32
 		if count != nil {

@@ -31,57 +31,57 @@ import (
 // and ResourceQuotas, and rarely used kinds, for which only the metadata is validated.
 
 // validateOtherKind validates everything but the metadata of a kind that Create and Update do not handle directly.
-func (f *found) stored(obj runtime.Object) {
+func (f *validator) validateOtherKind(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *rbacv1.Role:
-		f.rules(o.Rules, true)
+		f.validatePolicyRules(o.Rules, true)
 	case *rbacv1.ClusterRole:
-		f.rules(o.Rules, false)
+		f.validatePolicyRules(o.Rules, false)
 	case *rbacv1.RoleBinding:
-		f.roleRef(o.RoleRef, "Role", "ClusterRole")
-		f.subjects(o.Subjects, true)
+		f.validateRoleRef(o.RoleRef, "Role", "ClusterRole")
+		f.validateSubjects(o.Subjects, true)
 	case *rbacv1.ClusterRoleBinding:
-		f.roleRef(o.RoleRef, "ClusterRole")
-		f.subjects(o.Subjects, false)
+		f.validateRoleRef(o.RoleRef, "ClusterRole")
+		f.validateSubjects(o.Subjects, false)
 	case *networkingv1.Ingress:
-		f.ingress(&o.Spec, specPath())
+		f.validateIngress(&o.Spec, specPath())
 	case *networkingv1.IngressClass:
-		f.ingressClass(&o.Spec, specPath())
+		f.validateIngressClass(&o.Spec, specPath())
 	case *networkingv1.NetworkPolicy:
-		f.networkPolicy(&o.Spec, specPath())
+		f.validateNetworkPolicy(&o.Spec, specPath())
 	case *corev1.PersistentVolumeClaim:
-		f.claim(&o.Spec, specPath())
+		f.validatePVCSpec(&o.Spec, specPath())
 	case *corev1.PersistentVolume:
-		f.volume(&o.Spec, specPath())
+		f.validatePVSpec(&o.Spec, specPath())
 	case *storagev1.StorageClass:
-		f.storageClass(o)
+		f.validateStorageClass(o)
 	case *autoscalingv2.HorizontalPodAutoscaler:
-		f.autoscaler(&o.Spec, specPath())
+		f.validateHPASpec(&o.Spec, specPath())
 	case *corev1.ReplicationController:
-		f.replicationController(&o.Spec, specPath())
+		f.validateReplicationController(&o.Spec, specPath())
 	case *corev1.PodTemplate:
-		f.podTemplate(&o.Template, field.NewPath("template"))
+		f.validatePodTemplate(&o.Template, field.NewPath("template"))
 	case *batchv1.CronJob:
-		f.cronJob(o)
+		f.validateCronJob(o)
 	default:
-		f.storedRest(obj)
+		f.validateMiscKind(obj)
 	}
 }
 
-func (f *found) storedRest(obj runtime.Object) {
+func (f *validator) validateMiscKind(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *unstructured.Unstructured:
-		if crd.Is(o) {
+		if crd.IsDefinition(o) {
 			f.add(crd.Validate(o)...)
 		}
 	case *nodev1.RuntimeClass:
 		if o.Handler == "" {
 			f.required(field.NewPath("handler"), "")
 		} else {
-			f.label(field.NewPath("handler"), o.Handler)
+			f.validateDNSLabel(field.NewPath("handler"), o.Handler)
 		}
 	case *certificatesv1.CertificateSigningRequest:
-		if _, err := hardware.ParseRequest(o.Spec.Request); err != nil {
+		if _, err := hardware.ParseCertificateRequest(o.Spec.Request); err != nil {
 			f.invalid(specPath().Child("request"), o.Spec.Request, err.Error())
 		}
 		if len(o.Spec.Usages) == 0 {
@@ -92,14 +92,14 @@ func (f *found) storedRest(obj runtime.Object) {
 				"must be a fully qualified domain and path of the form 'example.com/signer-name'")
 		}
 	case *admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
-		f.webhooks(o)
+		f.validateWebhooks(o)
 	case *corev1.LimitRange:
-		f.limitRange(&o.Spec, specPath())
+		f.validateLimitRange(&o.Spec, specPath())
 	}
 }
 
 // validatePolicyRules validates each rule as ValidatePolicyRule in pkg/apis/rbac/validation does.
-func (f *found) rules(rules []rbacv1.PolicyRule, namespaced bool) {
+func (f *validator) validatePolicyRules(rules []rbacv1.PolicyRule, namespaced bool) {
 	for i := range rules {
 		r, at := &rules[i], field.NewPath("rules").Index(i)
 		if len(r.Verbs) == 0 {
@@ -124,7 +124,7 @@ func (f *found) rules(rules []rbacv1.PolicyRule, namespaced bool) {
 	}
 }
 
-func (f *found) roleRef(ref rbacv1.RoleRef, kinds ...string) {
+func (f *validator) validateRoleRef(ref rbacv1.RoleRef, kinds ...string) {
 	at := field.NewPath("roleRef")
 	if ref.APIGroup != rbacv1.GroupName {
 		f.add(field.NotSupported(at.Child("apiGroup"), ref.APIGroup, []string{rbacv1.GroupName}))
@@ -137,7 +137,7 @@ func (f *found) roleRef(ref rbacv1.RoleRef, kinds ...string) {
 	}
 }
 
-func (f *found) subjects(subjects []rbacv1.Subject, namespaced bool) {
+func (f *validator) validateSubjects(subjects []rbacv1.Subject, namespaced bool) {
 	for i, s := range subjects {
 		at := field.NewPath("subjects").Index(i)
 		if s.Name == "" {
@@ -146,7 +146,7 @@ func (f *found) subjects(subjects []rbacv1.Subject, namespaced bool) {
 		switch s.Kind {
 		case rbacv1.ServiceAccountKind:
 			if s.Name != "" {
-				f.subdomain(at.Child("name"), s.Name)
+				f.validateDNSSubdomain(at.Child("name"), s.Name)
 			}
 			if s.APIGroup != "" {
 				f.add(field.NotSupported(at.Child("apiGroup"), s.APIGroup, []string{""}))
@@ -166,18 +166,18 @@ func (f *found) subjects(subjects []rbacv1.Subject, namespaced bool) {
 }
 
 // supportedAccessModes returns the valid access modes of a volume.
-func accessModes() []corev1.PersistentVolumeAccessMode {
+func supportedAccessModes() []corev1.PersistentVolumeAccessMode {
 	return []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce,
 		corev1.ReadWriteOncePod}
 }
 
-func (f *found) accessModes(modes []corev1.PersistentVolumeAccessMode, detail string, at *field.Path) {
+func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMode, detail string, at *field.Path) {
 	if len(modes) == 0 {
 		f.required(at, detail)
 	}
 	for _, mode := range modes {
-		if !slices.Contains(accessModes(), mode) {
-			f.add(field.NotSupported(at, mode, accessModes()))
+		if !slices.Contains(supportedAccessModes(), mode) {
+			f.add(field.NotSupported(at, mode, supportedAccessModes()))
 		}
 	}
 	if len(modes) > 1 && slices.Contains(modes, corev1.ReadWriteOncePod) {
@@ -186,9 +186,9 @@ func (f *found) accessModes(modes []corev1.PersistentVolumeAccessMode, detail st
 }
 
 // validatePVCSpec follows ValidatePersistentVolumeClaimSpec in pkg/apis/core/validation.
-func (f *found) claim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
-	f.accessModes(s.AccessModes, "at least 1 access mode is required", at.Child("accessModes"))
-	f.selector(s.Selector, at.Child("selector"))
+func (f *validator) validatePVCSpec(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
+	f.validateAccessModes(s.AccessModes, "at least 1 access mode is required", at.Child("accessModes"))
+	f.validateSelector(s.Selector, at.Child("selector"))
 	size := at.Child("resources").Key(string(corev1.ResourceStorage))
 	if storage, ok := s.Resources.Requests[corev1.ResourceStorage]; !ok {
 		f.required(size, "")
@@ -196,21 +196,21 @@ func (f *found) claim(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
 		f.invalid(size, storage.String(), "must be greater than zero")
 	}
 	if c := s.StorageClassName; c != nil && *c != "" {
-		f.subdomain(at.Child("storageClassName"), *c)
+		f.validateDNSSubdomain(at.Child("storageClassName"), *c)
 	}
-	optional(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
+	validateOptionalEnum(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
 }
 
 // validatePVSpec follows ValidatePersistentVolumeSpec in pkg/apis/core/validation.
-func (f *found) volume(s *corev1.PersistentVolumeSpec, at *field.Path) {
-	f.accessModes(s.AccessModes, "", at.Child("accessModes"))
+func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Path) {
+	f.validateAccessModes(s.AccessModes, "", at.Child("accessModes"))
 	if len(s.Capacity) == 0 {
 		f.required(at.Child("capacity"), "")
 	}
 	if _, ok := s.Capacity[corev1.ResourceStorage]; !ok || len(s.Capacity) > 1 {
 		f.add(field.NotSupported(at.Child("capacity"), s.Capacity, []corev1.ResourceName{corev1.ResourceStorage}))
 	}
-	optional(f, at.Child("persistentVolumeReclaimPolicy"), &s.PersistentVolumeReclaimPolicy,
+	validateOptionalEnum(f, at.Child("persistentVolumeReclaimPolicy"), &s.PersistentVolumeReclaimPolicy,
 		corev1.PersistentVolumeReclaimDelete, corev1.PersistentVolumeReclaimRecycle, corev1.PersistentVolumeReclaimRetain)
 	if s.PersistentVolumeSource == (corev1.PersistentVolumeSource{}) {
 		f.required(at, "must specify a volume type")
@@ -218,16 +218,16 @@ func (f *found) volume(s *corev1.PersistentVolumeSpec, at *field.Path) {
 	if s.Local != nil && s.NodeAffinity == nil {
 		f.required(at.Child("nodeAffinity"), "Local volume requires node affinity")
 	}
-	optional(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
+	validateOptionalEnum(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
 }
 
 // validateLimitRange follows ValidateLimitRange in pkg/apis/core/validation.
-func (f *found) limitRange(s *corev1.LimitRangeSpec, at *field.Path) {
+func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path) {
 	seen := map[string]bool{}
 	for i := range s.Limits {
 		limit, here := &s.Limits[i], at.Child("limits").Index(i)
-		f.qualifiedName(here.Child("type"), string(limit.Type))
-		f.unique(here.Child("type"), seen, string(limit.Type))
+		f.validateQualifiedName(here.Child("type"), string(limit.Type))
+		f.validateUnique(here.Child("type"), seen, string(limit.Type))
 		if limit.Type == corev1.LimitTypePod {
 			if len(limit.Default) > 0 {
 				f.forbidden(here.Child("default"), "may not be specified when `type` is 'Pod'")
@@ -259,25 +259,25 @@ func (f *found) limitRange(s *corev1.LimitRangeSpec, at *field.Path) {
 	}
 }
 
-func (f *found) storageClass(c *storagev1.StorageClass) {
+func (f *validator) validateStorageClass(c *storagev1.StorageClass) {
 	if c.Provisioner == "" {
 		f.required(field.NewPath("provisioner"), "")
 	} else {
-		f.qualifiedName(field.NewPath("provisioner"), strings.ToLower(c.Provisioner))
+		f.validateQualifiedName(field.NewPath("provisioner"), strings.ToLower(c.Provisioner))
 	}
-	optional(f, field.NewPath("reclaimPolicy"), c.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete,
+	validateOptionalEnum(f, field.NewPath("reclaimPolicy"), c.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete,
 		corev1.PersistentVolumeReclaimRetain)
-	optional(f, field.NewPath("volumeBindingMode"), c.VolumeBindingMode, storagev1.VolumeBindingImmediate,
+	validateOptionalEnum(f, field.NewPath("volumeBindingMode"), c.VolumeBindingMode, storagev1.VolumeBindingImmediate,
 		storagev1.VolumeBindingWaitForFirstConsumer)
 }
 
 // validateReplicationController follows ValidateReplicationControllerSpec in pkg/apis/core/validation.
-func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *field.Path) {
-	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
+func (f *validator) validateReplicationController(s *corev1.ReplicationControllerSpec, at *field.Path) {
+	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
 	if len(s.Selector) == 0 {
 		f.required(at.Child("selector"), "")
 	}
-	f.replicas(at.Child("replicas"), s.Replicas)
+	f.validateReplicas(at.Child("replicas"), s.Replicas)
 	template := at.Child("template")
 	if s.Template == nil {
 		f.required(template, "")
@@ -290,7 +290,7 @@ func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *f
 			break
 		}
 	}
-	f.podTemplate(s.Template, template)
+	f.validatePodTemplate(s.Template, template)
 	if p := s.Template.Spec.RestartPolicy; p != corev1.RestartPolicyAlways {
 		f.add(field.NotSupported(template.Child("spec").Child("restartPolicy"), p,
 			[]corev1.RestartPolicy{corev1.RestartPolicyAlways}))
@@ -298,8 +298,8 @@ func (f *found) replicationController(s *corev1.ReplicationControllerSpec, at *f
 }
 
 // validateOtherKindUpdate is like validateOtherKind, but also checks the kind's immutable fields.
-func (f *found) updatedStored(obj, old runtime.Object) {
-	f.stored(obj)
+func (f *validator) validateOtherKindUpdate(obj, old runtime.Object) {
+	f.validateOtherKind(obj)
 	switch o := obj.(type) {
 	case *rbacv1.RoleBinding:
 		if was := old.(*rbacv1.RoleBinding); o.RoleRef != was.RoleRef {
@@ -311,14 +311,14 @@ func (f *found) updatedStored(obj, old runtime.Object) {
 		}
 	case *storagev1.StorageClass:
 		was := old.(*storagev1.StorageClass)
-		f.immutable(field.NewPath("parameters"), o.Parameters, was.Parameters)
-		f.immutable(field.NewPath("provisioner"), o.Provisioner, was.Provisioner)
-		f.immutable(field.NewPath("reclaimPolicy"), o.ReclaimPolicy, was.ReclaimPolicy)
-		f.immutable(field.NewPath("volumeBindingMode"), o.VolumeBindingMode, was.VolumeBindingMode)
+		f.validateImmutable(field.NewPath("parameters"), o.Parameters, was.Parameters)
+		f.validateImmutable(field.NewPath("provisioner"), o.Provisioner, was.Provisioner)
+		f.validateImmutable(field.NewPath("reclaimPolicy"), o.ReclaimPolicy, was.ReclaimPolicy)
+		f.validateImmutable(field.NewPath("volumeBindingMode"), o.VolumeBindingMode, was.VolumeBindingMode)
 	case *nodev1.RuntimeClass:
-		f.immutable(field.NewPath("handler"), o.Handler, old.(*nodev1.RuntimeClass).Handler)
+		f.validateImmutable(field.NewPath("handler"), o.Handler, old.(*nodev1.RuntimeClass).Handler)
 	case *networkingv1.IngressClass:
-		f.immutable(specPath().Child("controller"), o.Spec.Controller, old.(*networkingv1.IngressClass).Spec.Controller)
+		f.validateImmutable(specPath().Child("controller"), o.Spec.Controller, old.(*networkingv1.IngressClass).Spec.Controller)
 	case *corev1.PersistentVolume:
 		if !equality.Semantic.DeepEqual(o.Spec.PersistentVolumeSource,
 			old.(*corev1.PersistentVolume).Spec.PersistentVolumeSource) {
@@ -326,11 +326,11 @@ func (f *found) updatedStored(obj, old runtime.Object) {
 				"spec.persistentvolumesource is immutable after creation")
 		}
 	case *corev1.PersistentVolumeClaim:
-		f.updatedClaim(o, old.(*corev1.PersistentVolumeClaim))
+		f.validatePVCUpdate(o, old.(*corev1.PersistentVolumeClaim))
 	}
 }
 
-func (f *found) updatedClaim(c, old *corev1.PersistentVolumeClaim) {
+func (f *validator) validatePVCUpdate(c, old *corev1.PersistentVolumeClaim) {
 	was := old.Spec.DeepCopy()
 	if was.VolumeName == "" { // binding an unbound claim may set its volume name
 		was.VolumeName = c.Spec.VolumeName
@@ -349,7 +349,7 @@ func (f *found) updatedClaim(c, old *corev1.PersistentVolumeClaim) {
 }
 
 // isClusterScoped reports whether obj is of one of the cluster-scoped kinds validated in this file.
-func clusterWide(obj metav1.Object) bool {
+func isClusterScoped(obj metav1.Object) bool {
 	switch obj.(type) {
 	case *corev1.PersistentVolume, *rbacv1.ClusterRole, *rbacv1.ClusterRoleBinding, *storagev1.StorageClass,
 		*storagev1.CSINode, *storagev1.CSIDriver, *storagev1.VolumeAttachment, *networkingv1.IngressClass,
@@ -362,7 +362,7 @@ func clusterWide(obj metav1.Object) bool {
 
 // validateOtherKindMeta validates the metadata of the remaining kinds whose names must be DNS subdomains. For all other
 // kinds, the server applies the generic rules in Meta.
-func (f *found) storedMeta(obj runtime.Object) {
+func (f *validator) validateOtherKindMeta(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *networkingv1.Ingress, *networkingv1.IngressClass, *networkingv1.NetworkPolicy, *corev1.PersistentVolumeClaim,
 		*corev1.PersistentVolume, *storagev1.StorageClass, *storagev1.CSINode, *storagev1.CSIDriver,
@@ -370,6 +370,6 @@ func (f *found) storedMeta(obj runtime.Object) {
 		*corev1.PodTemplate, *corev1.LimitRange, *corev1.ResourceQuota, *nodev1.RuntimeClass,
 		*certificatesv1.CertificateSigningRequest, *admissionv1.ValidatingWebhookConfiguration,
 		*admissionv1.MutatingWebhookConfiguration:
-		f.meta(o.(metav1.Object), subdomainName)
+		f.validateMeta(o.(metav1.Object), subdomainName)
 	}
 }

@@ -44,7 +44,7 @@ func MetaUpdate(obj, old metav1.Object, namespaced bool) field.ErrorList {
 
 // sameStringMap is like maps.Equal with a fast path for an identical map, which successive versions of an object
 // usually share.
-func sameTexts(a, b map[string]string) bool {
+func sameStringMap(a, b map[string]string) bool {
 	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() || maps.Equal(a, b)
 }
 
@@ -55,7 +55,7 @@ func sameMeta(obj, old metav1.Object) bool {
 		obj.GetGeneration() >= old.GetGeneration() && obj.GetCreationTimestamp() == old.GetCreationTimestamp() &&
 		obj.GetDeletionTimestamp().Equal(old.GetDeletionTimestamp()) &&
 		ptr.Equal(obj.GetDeletionGracePeriodSeconds(), old.GetDeletionGracePeriodSeconds()) &&
-		sameTexts(obj.GetLabels(), old.GetLabels()) && sameTexts(obj.GetAnnotations(), old.GetAnnotations()) &&
+		sameStringMap(obj.GetLabels(), old.GetLabels()) && sameStringMap(obj.GetAnnotations(), old.GetAnnotations()) &&
 		slices.Equal(obj.GetFinalizers(), old.GetFinalizers()) && len(obj.GetManagedFields()) == 0 &&
 		slices.EqualFunc(obj.GetOwnerReferences(), old.GetOwnerReferences(), sameOwner)
 }
@@ -67,141 +67,141 @@ func sameOwner(a, b metav1.OwnerReference) bool {
 
 // Create validates a new object, which must already be defaulted and named. metaChecked is true if the kind has its own
 // naming rule, in which case the metadata was validated too. Otherwise the caller must call Meta.
-func Create(obj runtime.Object) (errs field.ErrorList, named bool) {
-	f := &found{}
+func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
+	f := &validator{}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		f.createdPod(o)
+		f.validatePodCreate(o)
 	case *appsv1.Deployment:
-		f.meta(o, subdomainName)
-		f.deploymentSpec(&o.Spec)
+		f.validateMeta(o, subdomainName)
+		f.validateDeploymentSpec(&o.Spec)
 	case *appsv1.ReplicaSet:
-		f.meta(o, subdomainName)
-		f.replicaSetSpec(&o.Spec)
+		f.validateMeta(o, subdomainName)
+		f.validateReplicaSetSpec(&o.Spec)
 	case *appsv1.StatefulSet:
-		f.meta(o, labelName)
-		f.statefulSetSpec(&o.Spec)
+		f.validateMeta(o, labelName)
+		f.validateStatefulSetSpec(&o.Spec)
 	case *appsv1.DaemonSet:
-		f.meta(o, subdomainName)
-		f.daemonSetSpec(&o.Spec)
+		f.validateMeta(o, subdomainName)
+		f.validateDaemonSetSpec(&o.Spec)
 	case *batchv1.Job:
-		f.job(o)
+		f.validateJob(o)
 	case *policyv1.PodDisruptionBudget:
-		f.budget(o)
+		f.validatePDB(o)
 	case *corev1.Service:
-		f.meta(o, labelName) // RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
-		f.service(o)
+		f.validateMeta(o, labelName) // RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
+		f.validateService(o)
 	case *corev1.Node:
-		f.meta(o, subdomainName)
-		f.taints(o.Spec.Taints)
+		f.validateMeta(o, subdomainName)
+		f.validateTaints(o.Spec.Taints)
 	case *coordinationv1.Lease:
-		f.meta(o, subdomainName)
-		f.lease(&o.Spec)
+		f.validateMeta(o, subdomainName)
+		f.validateLease(&o.Spec)
 	case *discoveryv1.EndpointSlice:
-		f.meta(o, subdomainName)
-		f.endpointSlice(o)
+		f.validateMeta(o, subdomainName)
+		f.validateEndpointSlice(o)
 	case *schedulingv1.PriorityClass:
-		f.meta(o, subdomainName)
-		f.priorityClass(o)
+		f.validateMeta(o, subdomainName)
+		f.validatePriorityClass(o)
 	default:
-		f.createdRest(obj)
+		f.validateSimpleCreate(obj)
 	}
-	return f.list, f.named
+	return f.errs, f.metaChecked
 }
 
 // validateSimpleCreate validates a new object of a kind that Create does not handle itself, mostly kinds with few rules
 // beyond their name.
-func (f *found) createdRest(obj runtime.Object) {
+func (f *validator) validateSimpleCreate(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
-		f.meta(o, labelName)
+		f.validateMeta(o, labelName)
 	case *corev1.ConfigMap:
-		f.meta(o, subdomainName)
-		f.configMap(o)
+		f.validateMeta(o, subdomainName)
+		f.validateConfigMap(o)
 	case *corev1.Secret:
-		f.meta(o, subdomainName)
-		f.secret(o)
+		f.validateMeta(o, subdomainName)
+		f.validateSecret(o)
 	case *corev1.ServiceAccount:
-		f.meta(o, subdomainName)
+		f.validateMeta(o, subdomainName)
 	case *corev1.Endpoints:
-		f.meta(o, subdomainName)
+		f.validateMeta(o, subdomainName)
 	case *corev1.Event:
-		f.event(o)
+		f.validateEvent(o)
 	case *appsv1.ControllerRevision:
-		f.meta(o, subdomainName)
-		f.nonNegative(field.NewPath("revision"), o.Revision)
+		f.validateMeta(o, subdomainName)
+		f.validateNonNegative(field.NewPath("revision"), o.Revision)
 	case *corev1.Binding:
-		f.binding(o)
+		f.validateBinding(o)
 	case *networkingv1.Ingress:
-		f.storedMeta(o)
-		f.stored(o)
+		f.validateOtherKindMeta(o)
+		f.validateOtherKind(o)
 		const old = "kubernetes.io/ingress.class"
 		if class, set := o.Annotations[old]; set && o.Spec.IngressClassName != nil && class != *o.Spec.IngressClassName {
 			f.invalid(field.NewPath("annotations").Child(old), class, "must match `ingressClassName` when both are specified")
 		}
 	default:
-		f.storedMeta(obj)
-		f.stored(obj)
+		f.validateOtherKindMeta(obj)
+		f.validateOtherKind(obj)
 	}
 }
 
 // Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
 // MetaUpdate.
 func Update(obj, old runtime.Object, subresource string) field.ErrorList {
-	f := &found{}
+	f := &validator{}
 	if subresource == "status" {
-		f.status(obj, old)
-		return f.list
+		f.validateStatusUpdate(obj, old)
+		return f.errs
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		if subresource == "ephemeralcontainers" {
-			f.ephemeralContainers(&o.Spec, &old.(*corev1.Pod).Spec)
+			f.validateEphemeralContainers(&o.Spec, &old.(*corev1.Pod).Spec)
 		} else {
-			f.updatedPod(o, old.(*corev1.Pod))
+			f.validatePodUpdate(o, old.(*corev1.Pod))
 		}
 	case *appsv1.Deployment:
-		f.deploymentSpec(&o.Spec)
-		f.immutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.Deployment).Spec.Selector)
+		f.validateDeploymentSpec(&o.Spec)
+		f.validateImmutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.Deployment).Spec.Selector)
 	case *appsv1.ReplicaSet:
-		f.replicaSetSpec(&o.Spec)
-		f.immutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.ReplicaSet).Spec.Selector)
+		f.validateReplicaSetSpec(&o.Spec)
+		f.validateImmutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.ReplicaSet).Spec.Selector)
 	case *appsv1.StatefulSet:
-		f.updatedStatefulSet(o, old.(*appsv1.StatefulSet))
+		f.validateStatefulSetUpdate(o, old.(*appsv1.StatefulSet))
 	case *appsv1.DaemonSet:
-		f.daemonSetSpec(&o.Spec)
-		f.immutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.DaemonSet).Spec.Selector)
+		f.validateDaemonSetSpec(&o.Spec)
+		f.validateImmutable(specPath().Child("selector"), o.Spec.Selector, old.(*appsv1.DaemonSet).Spec.Selector)
 	case *batchv1.Job:
-		f.updatedJob(o, old.(*batchv1.Job))
+		f.validateJobUpdate(o, old.(*batchv1.Job))
 	case *policyv1.PodDisruptionBudget:
-		f.budget(o)
+		f.validatePDB(o)
 	case *corev1.Service:
-		f.updatedService(o, old.(*corev1.Service))
+		f.validateServiceUpdate(o, old.(*corev1.Service))
 	case *corev1.Node:
-		f.updatedNode(o, old.(*corev1.Node))
+		f.validateNodeUpdate(o, old.(*corev1.Node))
 	case *coordinationv1.Lease:
-		f.lease(&o.Spec)
+		f.validateLease(&o.Spec)
 	case *discoveryv1.EndpointSlice:
-		f.endpointSlice(o)
-		f.immutable(field.NewPath("addressType"), o.AddressType, old.(*discoveryv1.EndpointSlice).AddressType)
+		f.validateEndpointSlice(o)
+		f.validateImmutable(field.NewPath("addressType"), o.AddressType, old.(*discoveryv1.EndpointSlice).AddressType)
 	case *schedulingv1.PriorityClass:
-		f.updatedPriorityClass(o, old.(*schedulingv1.PriorityClass))
+		f.validatePriorityClassUpdate(o, old.(*schedulingv1.PriorityClass))
 	case *corev1.ConfigMap:
-		f.updatedConfigMap(o, old.(*corev1.ConfigMap))
+		f.validateConfigMapUpdate(o, old.(*corev1.ConfigMap))
 	case *corev1.Secret:
-		f.updatedSecret(o, old.(*corev1.Secret))
+		f.validateSecretUpdate(o, old.(*corev1.Secret))
 	case *appsv1.ControllerRevision:
-		f.immutable(field.NewPath("data"), o.Data.Raw, old.(*appsv1.ControllerRevision).Data.Raw)
+		f.validateImmutable(field.NewPath("data"), o.Data.Raw, old.(*appsv1.ControllerRevision).Data.Raw)
 	default:
-		f.updatedStored(obj, old)
+		f.validateOtherKindUpdate(obj, old)
 	}
-	return f.list
+	return f.errs
 }
 
 // validator accumulates the validation errors of one object.
-type found struct {
-	list  field.ErrorList
-	named bool // the object's metadata has been validated
+type validator struct {
+	errs        field.ErrorList
+	metaChecked bool // the object's metadata has been validated
 }
 
 // labelName validates the names of kinds that must be DNS labels.
@@ -226,18 +226,18 @@ func subdomainName(name string, prefix bool) []string {
 
 func specPath() *field.Path { return field.NewPath("spec") }
 
-func (f *found) add(list ...*field.Error) { f.list = append(f.list, list...) }
+func (f *validator) add(list ...*field.Error) { f.errs = append(f.errs, list...) }
 
-func (f *found) meta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
+func (f *validator) validateMeta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
 	var wide bool
 	switch obj.(type) {
 	case *corev1.Node, *corev1.Namespace, *schedulingv1.PriorityClass:
 		wide = true
 	default:
-		wide = clusterWide(obj)
+		wide = isClusterScoped(obj)
 	}
-	f.named = true
-	if !wide && onlyNamed(obj) && len(name(obj.GetName(), false)) == 0 {
+	f.metaChecked = true
+	if !wide && hasOnlyNameAndNamespace(obj) && len(name(obj.GetName(), false)) == 0 {
 		return
 	}
 	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !wide, name, field.NewPath("metadata"))...)
@@ -245,76 +245,76 @@ func (f *found) meta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
 
 // hasOnlyNameAndNamespace reports whether an object's metadata has a name, a valid namespace and nothing else to
 // validate. This is true of Events, which make up most creates.
-func onlyNamed(obj metav1.Object) bool {
+func hasOnlyNameAndNamespace(obj metav1.Object) bool {
 	return obj.GetName() != "" && obj.GetGenerateName() == "" && obj.GetGeneration() >= 0 &&
 		len(obj.GetLabels())+len(obj.GetAnnotations())+len(obj.GetOwnerReferences())+len(obj.GetFinalizers())+
-			len(obj.GetManagedFields()) == 0 && plainLabel(obj.GetNamespace())
+			len(obj.GetManagedFields()) == 0 && isDNSLabel(obj.GetNamespace())
 }
 
 // isDNSLabel reports whether name is a valid DNS label.
-func plainLabel(name string) bool {
+func isDNSLabel(name string) bool {
 	return len(name) <= validation.DNS1123LabelMaxLength && !strings.Contains(name, ".") &&
 		len(subdomainName(name, false)) == 0
 }
 
 // invalid adds an Invalid error for each message.
-func (f *found) invalid(at *field.Path, value any, messages ...string) {
+func (f *validator) invalid(at *field.Path, value any, messages ...string) {
 	for _, message := range messages {
 		f.add(field.Invalid(at, value, message))
 	}
 }
 
-func (f *found) required(at *field.Path, detail string)  { f.add(field.Required(at, detail)) }
-func (f *found) forbidden(at *field.Path, detail string) { f.add(field.Forbidden(at, detail)) }
+func (f *validator) required(at *field.Path, detail string)  { f.add(field.Required(at, detail)) }
+func (f *validator) forbidden(at *field.Path, detail string) { f.add(field.Forbidden(at, detail)) }
 
-func (f *found) nonNegative(at *field.Path, value int64) {
+func (f *validator) validateNonNegative(at *field.Path, value int64) {
 	if value < 0 {
 		f.add(apivalidation.ValidateNonnegativeField(value, at)...)
 	}
 }
 
 // validateNonNegative32 checks that an optional number is not negative.
-func (f *found) nonNegative32(at *field.Path, value *int32) {
+func (f *validator) validateNonNegative32(at *field.Path, value *int32) {
 	if value != nil {
-		f.nonNegative(at, int64(*value))
+		f.validateNonNegative(at, int64(*value))
 	}
 }
 
-func (f *found) immutable(at *field.Path, value, old any) {
+func (f *validator) validateImmutable(at *field.Path, value, old any) {
 	if !equality.Semantic.DeepEqual(old, value) {
 		f.invalid(at, value, apivalidation.FieldImmutableErrorMsg)
 	}
 }
 
-func (f *found) label(at *field.Path, value string) {
-	if !plainLabel(value) {
+func (f *validator) validateDNSLabel(at *field.Path, value string) {
+	if !isDNSLabel(value) {
 		f.invalid(at, value, validation.IsDNS1123Label(value)...)
 	}
 }
 
-func (f *found) subdomain(at *field.Path, value string) {
+func (f *validator) validateDNSSubdomain(at *field.Path, value string) {
 	f.invalid(at, value, subdomainName(value, false)...)
 }
 
-func (f *found) qualifiedName(at *field.Path, value string) {
+func (f *validator) validateQualifiedName(at *field.Path, value string) {
 	f.invalid(at, value, validation.IsQualifiedName(value)...)
 }
 
-func (f *found) labels(at *field.Path, labels map[string]string) {
+func (f *validator) validateLabels(at *field.Path, labels map[string]string) {
 	f.add(metavalidation.ValidateLabels(labels, at)...)
 }
 
-func (f *found) labelName(at *field.Path, name string) {
+func (f *validator) validateLabelName(at *field.Path, name string) {
 	f.add(metavalidation.ValidateLabelName(name, at)...)
 }
 
-func (f *found) annotations(at *field.Path, annotations map[string]string) {
+func (f *validator) validateAnnotations(at *field.Path, annotations map[string]string) {
 	f.add(apivalidation.ValidateAnnotations(annotations, at)...)
 }
 
 // validateEnum checks that value is one of allowed. It adds a Required error for an empty value and a NotSupported
 // error for any other.
-func oneOf[T ~string](f *found, at *field.Path, value T, allowed ...T) {
+func validateEnum[T ~string](f *validator, at *field.Path, value T, allowed ...T) {
 	switch {
 	case value == "":
 		f.required(at, "")
@@ -324,14 +324,14 @@ func oneOf[T ~string](f *found, at *field.Path, value T, allowed ...T) {
 }
 
 // validateOptionalEnum is like validateEnum, but accepts a nil value.
-func optional[T ~string](f *found, at *field.Path, value *T, allowed ...T) {
+func validateOptionalEnum[T ~string](f *validator, at *field.Path, value *T, allowed ...T) {
 	if value != nil && !slices.Contains(allowed, *value) {
 		f.add(field.NotSupported(at, *value, allowed))
 	}
 }
 
 // validateUnique adds a Duplicate error if name is already in seen, and records it there.
-func (f *found) unique(at *field.Path, seen map[string]bool, name string) {
+func (f *validator) validateUnique(at *field.Path, seen map[string]bool, name string) {
 	if seen[name] {
 		f.add(field.Duplicate(at, name))
 	}

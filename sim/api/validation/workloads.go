@@ -19,16 +19,16 @@ import (
 
 // validateDeploymentSpec and the other apps validators in this file follow pkg/apis/apps/validation/validation.go,
 // v1.36.
-func (f *found) deploymentSpec(s *appsv1.DeploymentSpec) {
+func (f *validator) validateDeploymentSpec(s *appsv1.DeploymentSpec) {
 	at := specPath()
-	f.replicas(at.Child("replicas"), s.Replicas)
-	f.workloadSelector(s.Selector, "deployment")
-	f.templateFor(&s.Template, s.Selector, "ReplicaSet")
-	f.deploymentStrategy(&s.Strategy, at.Child("strategy"))
-	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
-	f.nonNegative32(at.Child("revisionHistoryLimit"), s.RevisionHistoryLimit)
+	f.validateReplicas(at.Child("replicas"), s.Replicas)
+	f.validateWorkloadSelector(s.Selector, "deployment")
+	f.validateWorkloadTemplate(&s.Template, s.Selector, "ReplicaSet")
+	f.validateDeploymentStrategy(&s.Strategy, at.Child("strategy"))
+	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
+	f.validateNonNegative32(at.Child("revisionHistoryLimit"), s.RevisionHistoryLimit)
 	if d := s.ProgressDeadlineSeconds; d != nil {
-		f.nonNegative32(at.Child("progressDeadlineSeconds"), d)
+		f.validateNonNegative32(at.Child("progressDeadlineSeconds"), d)
 		if *d <= s.MinReadySeconds {
 			f.invalid(at.Child("progressDeadlineSeconds"), d, "must be greater than minReadySeconds")
 		}
@@ -36,13 +36,13 @@ func (f *found) deploymentSpec(s *appsv1.DeploymentSpec) {
 }
 
 // validateWorkloadSelector checks that a workload's selector is present, valid and not empty.
-func (f *found) workloadSelector(s *metav1.LabelSelector, kind string) {
+func (f *validator) validateWorkloadSelector(s *metav1.LabelSelector, kind string) {
 	at := specPath().Child("selector")
 	if s == nil {
 		f.required(at, "")
 		return
 	}
-	f.selector(s, at)
+	f.validateSelector(s, at)
 	if len(s.MatchLabels)+len(s.MatchExpressions) == 0 {
 		f.invalid(at, s, "empty selector is invalid for "+kind)
 	}
@@ -50,10 +50,10 @@ func (f *found) workloadSelector(s *metav1.LabelSelector, kind string) {
 
 // validateWorkloadTemplate validates a pod template that must match the selector, use restartPolicy Always and have no
 // active deadline.
-func (f *found) templateFor(t *corev1.PodTemplateSpec, s *metav1.LabelSelector, kind string) {
+func (f *validator) validateWorkloadTemplate(t *corev1.PodTemplateSpec, s *metav1.LabelSelector, kind string) {
 	at := specPath().Child("template")
-	if f.matches(t, s) {
-		f.podTemplate(t, at)
+	if f.validateSelectorMatch(t, s) {
+		f.validatePodTemplate(t, at)
 	}
 	if t.Spec.RestartPolicy != corev1.RestartPolicyAlways {
 		f.add(field.NotSupported(at.Child("spec").Child("restartPolicy"), t.Spec.RestartPolicy,
@@ -66,7 +66,7 @@ func (f *found) templateFor(t *corev1.PodTemplateSpec, s *metav1.LabelSelector, 
 
 // validateSelectorMatch checks that a selector matches the template's labels. It reports whether the selector could be
 // parsed.
-func (f *found) matches(t *corev1.PodTemplateSpec, s *metav1.LabelSelector) bool {
+func (f *validator) validateSelectorMatch(t *corev1.PodTemplateSpec, s *metav1.LabelSelector) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
 		f.invalid(specPath().Child("selector"), s, "invalid label selector")
@@ -79,7 +79,7 @@ func (f *found) matches(t *corev1.PodTemplateSpec, s *metav1.LabelSelector) bool
 	return true
 }
 
-func (f *found) deploymentStrategy(s *appsv1.DeploymentStrategy, at *field.Path) {
+func (f *validator) validateDeploymentStrategy(s *appsv1.DeploymentStrategy, at *field.Path) {
 	rolling := at.Child("rollingUpdate")
 	switch s.Type {
 	case appsv1.RecreateDeploymentStrategyType:
@@ -92,25 +92,25 @@ func (f *found) deploymentStrategy(s *appsv1.DeploymentStrategy, at *field.Path)
 			return
 		}
 		unavailable, surge := s.RollingUpdate.MaxUnavailable, s.RollingUpdate.MaxSurge
-		f.countOrPercent(unavailable, rolling.Child("maxUnavailable"))
-		f.countOrPercent(surge, rolling.Child("maxSurge"))
-		if countOf(unavailable) == 0 && countOf(surge) == 0 {
+		f.validateIntOrPercent(unavailable, rolling.Child("maxUnavailable"))
+		f.validateIntOrPercent(surge, rolling.Child("maxSurge"))
+		if intOrPercentValue(unavailable) == 0 && intOrPercentValue(surge) == 0 {
 			f.invalid(rolling.Child("maxUnavailable"), unavailable, "may not be 0 when `maxSurge` is 0")
 		}
-		f.atMost100Percent(unavailable, rolling.Child("maxUnavailable"))
+		f.validateAtMost100Percent(unavailable, rolling.Child("maxUnavailable"))
 	default:
 		f.add(field.NotSupported(at, s.Type,
 			[]appsv1.DeploymentStrategyType{appsv1.RecreateDeploymentStrategyType, appsv1.RollingUpdateDeploymentStrategyType}))
 	}
 }
 
-func (f *found) countOrPercent(v *intstr.IntOrString, at *field.Path) {
+func (f *validator) validateIntOrPercent(v *intstr.IntOrString, at *field.Path) {
 	switch {
 	case v == nil:
 	case v.Type == intstr.String:
 		f.invalid(at, v, validation.IsValidPercent(v.StrVal)...)
 	default:
-		f.nonNegative(at, int64(v.IntVal))
+		f.validateNonNegative(at, int64(v.IntVal))
 	}
 }
 
@@ -123,7 +123,7 @@ func percentOf(v *intstr.IntOrString) (percent int, ok bool) {
 	return percent, true
 }
 
-func countOf(v *intstr.IntOrString) int {
+func intOrPercentValue(v *intstr.IntOrString) int {
 	if percent, ok := percentOf(v); ok {
 		return percent
 	}
@@ -133,22 +133,22 @@ func countOf(v *intstr.IntOrString) int {
 	return v.IntValue()
 }
 
-func (f *found) atMost100Percent(v *intstr.IntOrString, at *field.Path) {
+func (f *validator) validateAtMost100Percent(v *intstr.IntOrString, at *field.Path) {
 	if percent, ok := percentOf(v); ok && percent > 100 {
 		f.invalid(at, v, "must not be greater than 100%")
 	}
 }
 
-func (f *found) replicaSetSpec(s *appsv1.ReplicaSetSpec) {
-	f.replicas(specPath().Child("replicas"), s.Replicas)
-	f.nonNegative(specPath().Child("minReadySeconds"), int64(s.MinReadySeconds))
-	f.workloadSelector(s.Selector, "deployment") // upstream's message says "deployment" for ReplicaSets too
-	f.templateFor(&s.Template, s.Selector, "ReplicaSet")
+func (f *validator) validateReplicaSetSpec(s *appsv1.ReplicaSetSpec) {
+	f.validateReplicas(specPath().Child("replicas"), s.Replicas)
+	f.validateNonNegative(specPath().Child("minReadySeconds"), int64(s.MinReadySeconds))
+	f.validateWorkloadSelector(s.Selector, "deployment") // upstream's message says "deployment" for ReplicaSets too
+	f.validateWorkloadTemplate(&s.Template, s.Selector, "ReplicaSet")
 }
 
-func (f *found) daemonSetSpec(s *appsv1.DaemonSetSpec) {
+func (f *validator) validateDaemonSetSpec(s *appsv1.DaemonSetSpec) {
 	at := specPath()
-	f.selector(s.Selector, at.Child("selector"))
+	f.validateSelector(s.Selector, at.Child("selector"))
 	if selector, err := metav1.LabelSelectorAsSelector(s.Selector); err == nil &&
 		!selector.Matches(labels.Set(s.Template.Labels)) {
 		f.invalid(at.Child("template").Child("metadata").Child("labels"), s.Template.Labels,
@@ -157,7 +157,7 @@ func (f *found) daemonSetSpec(s *appsv1.DaemonSetSpec) {
 	if s.Selector != nil && len(s.Selector.MatchLabels)+len(s.Selector.MatchExpressions) == 0 {
 		f.invalid(at.Child("selector"), s.Selector, "empty selector is invalid for daemonset")
 	}
-	f.podTemplate(&s.Template, at.Child("template"))
+	f.validatePodTemplate(&s.Template, at.Child("template"))
 	if s.Template.Spec.RestartPolicy != corev1.RestartPolicyAlways {
 		policy := at.Child("template").Child("spec").Child("restartPolicy")
 		f.add(field.NotSupported(policy, s.Template.Spec.RestartPolicy,
@@ -167,12 +167,12 @@ func (f *found) daemonSetSpec(s *appsv1.DaemonSetSpec) {
 		f.forbidden(at.Child("template").Child("spec").Child("activeDeadlineSeconds"),
 			"activeDeadlineSeconds in DaemonSet is not Supported")
 	}
-	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
-	f.daemonSetStrategy(&s.UpdateStrategy, at.Child("updateStrategy"))
-	f.nonNegative32(at.Child("revisionHistoryLimit"), s.RevisionHistoryLimit)
+	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
+	f.validateDaemonSetStrategy(&s.UpdateStrategy, at.Child("updateStrategy"))
+	f.validateNonNegative32(at.Child("revisionHistoryLimit"), s.RevisionHistoryLimit)
 }
 
-func (f *found) daemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy, at *field.Path) {
+func (f *validator) validateDaemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy, at *field.Path) {
 	rolling := at.Child("rollingUpdate")
 	switch s.Type {
 	case appsv1.OnDeleteDaemonSetStrategyType:
@@ -182,14 +182,14 @@ func (f *found) daemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy, at *field.P
 			return
 		}
 		unavailable, surge := s.RollingUpdate.MaxUnavailable, s.RollingUpdate.MaxSurge
-		f.countOrPercent(unavailable, rolling.Child("maxUnavailable"))
-		f.countOrPercent(surge, rolling.Child("maxSurge"))
-		f.atMost100Percent(unavailable, rolling.Child("maxUnavailable"))
-		f.atMost100Percent(surge, rolling.Child("maxSurge"))
+		f.validateIntOrPercent(unavailable, rolling.Child("maxUnavailable"))
+		f.validateIntOrPercent(surge, rolling.Child("maxSurge"))
+		f.validateAtMost100Percent(unavailable, rolling.Child("maxUnavailable"))
+		f.validateAtMost100Percent(surge, rolling.Child("maxSurge"))
 		switch {
-		case countOf(unavailable) != 0 && countOf(surge) != 0:
+		case intOrPercentValue(unavailable) != 0 && intOrPercentValue(surge) != 0:
 			f.invalid(rolling.Child("maxSurge"), surge, "may not be set when maxUnavailable is non-zero")
-		case countOf(unavailable) == 0 && countOf(surge) == 0:
+		case intOrPercentValue(unavailable) == 0 && intOrPercentValue(surge) == 0:
 			f.required(rolling.Child("maxUnavailable"), "cannot be 0 when maxSurge is 0")
 		}
 	default:
@@ -198,7 +198,7 @@ func (f *found) daemonSetStrategy(s *appsv1.DaemonSetUpdateStrategy, at *field.P
 	}
 }
 
-func (f *found) statefulSetSpec(s *appsv1.StatefulSetSpec) {
+func (f *validator) validateStatefulSetSpec(s *appsv1.StatefulSetSpec) {
 	at := specPath()
 	switch s.PodManagementPolicy {
 	case "":
@@ -207,19 +207,19 @@ func (f *found) statefulSetSpec(s *appsv1.StatefulSetSpec) {
 	default:
 		f.invalid(at.Child("podManagementPolicy"), s.PodManagementPolicy, "must be 'OrderedReady' or 'Parallel'")
 	}
-	f.statefulSetStrategy(&s.UpdateStrategy, at.Child("updateStrategy"))
+	f.validateStatefulSetStrategy(&s.UpdateStrategy, at.Child("updateStrategy"))
 	if r := s.PersistentVolumeClaimRetentionPolicy; r != nil {
 		retain, del := appsv1.RetainPersistentVolumeClaimRetentionPolicyType,
 			appsv1.DeletePersistentVolumeClaimRetentionPolicyType
-		optional(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenDeleted"), &r.WhenDeleted, retain, del)
-		optional(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenScaled"), &r.WhenScaled, retain, del)
+		validateOptionalEnum(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenDeleted"), &r.WhenDeleted, retain, del)
+		validateOptionalEnum(f, at.Child("persistentVolumeClaimRetentionPolicy").Child("whenScaled"), &r.WhenScaled, retain, del)
 	}
-	f.replicas(at.Child("replicas"), s.Replicas)
-	f.nonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
+	f.validateReplicas(at.Child("replicas"), s.Replicas)
+	f.validateNonNegative(at.Child("minReadySeconds"), int64(s.MinReadySeconds))
 	if s.Ordinals != nil {
-		f.nonNegative(at.Child("ordinals.start"), int64(s.Ordinals.Start))
+		f.validateNonNegative(at.Child("ordinals.start"), int64(s.Ordinals.Start))
 	}
-	f.workloadSelector(s.Selector, "statefulset")
+	f.validateWorkloadSelector(s.Selector, "statefulset")
 	template := &s.Template
 	if len(s.VolumeClaimTemplates) > 0 || template.Spec.Hostname != "" || template.Spec.Subdomain != "" {
 		template = template.DeepCopy() // the StatefulSet controller sets hostname, subdomain and claim volumes itself
@@ -233,10 +233,10 @@ func (f *found) statefulSetSpec(s *appsv1.StatefulSetSpec) {
 					ClaimName: claim.Name}}})
 		}
 	}
-	f.templateFor(template, s.Selector, "StatefulSet")
+	f.validateWorkloadTemplate(template, s.Selector, "StatefulSet")
 }
 
-func (f *found) statefulSetStrategy(s *appsv1.StatefulSetUpdateStrategy, at *field.Path) {
+func (f *validator) validateStatefulSetStrategy(s *appsv1.StatefulSetUpdateStrategy, at *field.Path) {
 	rolling := at.Child("rollingUpdate")
 	switch s.Type {
 	case "":
@@ -249,21 +249,21 @@ func (f *found) statefulSetStrategy(s *appsv1.StatefulSetUpdateStrategy, at *fie
 		if s.RollingUpdate == nil {
 			return
 		}
-		f.nonNegative32(rolling.Child("partition"), s.RollingUpdate.Partition)
+		f.validateNonNegative32(rolling.Child("partition"), s.RollingUpdate.Partition)
 		if m := s.RollingUpdate.MaxUnavailable; m != nil {
-			f.countOrPercent(m, rolling.Child("maxUnavailable"))
-			if countOf(m) == 0 {
+			f.validateIntOrPercent(m, rolling.Child("maxUnavailable"))
+			if intOrPercentValue(m) == 0 {
 				f.invalid(rolling.Child("maxUnavailable"), m, "cannot be 0")
 			}
-			f.atMost100Percent(m, rolling.Child("maxUnavailable"))
+			f.validateAtMost100Percent(m, rolling.Child("maxUnavailable"))
 		}
 	default:
 		f.invalid(at, s, "must be 'RollingUpdate' or 'OnDelete'")
 	}
 }
 
-func (f *found) updatedStatefulSet(s, old *appsv1.StatefulSet) {
-	f.statefulSetSpec(&s.Spec)
+func (f *validator) validateStatefulSetUpdate(s, old *appsv1.StatefulSet) {
+	f.validateStatefulSetSpec(&s.Spec)
 	fixed := s.Spec
 	fixed.Replicas = old.Spec.Replicas
 	fixed.Template = old.Spec.Template
@@ -279,15 +279,15 @@ func (f *found) updatedStatefulSet(s, old *appsv1.StatefulSet) {
 }
 
 // validateJob validates a Job as pkg/apis/batch/validation/validation.go does in v1.36.
-func (f *found) job(j *batchv1.Job) {
-	f.meta(j, subdomainName)
-	f.generatedSelector(j)
-	f.indexedName(j)
-	f.jobSpec(&j.Spec, specPath())
+func (f *validator) validateJob(j *batchv1.Job) {
+	f.validateMeta(j, subdomainName)
+	f.validateGeneratedSelector(j)
+	f.validateIndexedJobName(j)
+	f.validateJobSpec(&j.Spec, specPath())
 	if j.Spec.Selector == nil {
 		f.required(specPath().Child("selector"), "")
 	} else {
-		f.selector(j.Spec.Selector, specPath().Child("selector"))
+		f.validateSelector(j.Spec.Selector, specPath().Child("selector"))
 	}
 	if s, err := metav1.LabelSelectorAsSelector(j.Spec.Selector); err == nil &&
 		!s.Matches(labels.Set(j.Spec.Template.Labels)) {
@@ -297,7 +297,7 @@ func (f *found) job(j *batchv1.Job) {
 }
 
 // validateGeneratedSelector checks that a Job without manualSelector has the generated labels and selector.
-func (f *found) generatedSelector(j *batchv1.Job) {
+func (f *validator) validateGeneratedSelector(j *batchv1.Job) {
 	if j.Spec.ManualSelector != nil && *j.Spec.ManualSelector || j.Spec.Selector == nil {
 		return
 	}
@@ -318,28 +318,28 @@ func (f *found) generatedSelector(j *batchv1.Job) {
 	}
 }
 
-func (f *found) jobSpec(s *batchv1.JobSpec, at *field.Path) {
-	f.nonNegative32(at.Child("parallelism"), s.Parallelism)
+func (f *validator) validateJobSpec(s *batchv1.JobSpec, at *field.Path) {
+	f.validateNonNegative32(at.Child("parallelism"), s.Parallelism)
 	if s.Completions == nil || *s.Completions > MaxPods { // the number of completions also caps how many pods a Job runs
-		f.withinPodLimit(at.Child("parallelism"), s.Parallelism)
+		f.validatePodLimit(at.Child("parallelism"), s.Parallelism)
 	}
-	f.nonNegative32(at.Child("completions"), s.Completions)
+	f.validateNonNegative32(at.Child("completions"), s.Completions)
 	if s.ActiveDeadlineSeconds != nil {
-		f.nonNegative(at.Child("activeDeadlineSeconds"), *s.ActiveDeadlineSeconds)
+		f.validateNonNegative(at.Child("activeDeadlineSeconds"), *s.ActiveDeadlineSeconds)
 	}
-	f.nonNegative32(at.Child("backoffLimit"), s.BackoffLimit)
-	f.nonNegative32(at.Child("ttlSecondsAfterFinished"), s.TTLSecondsAfterFinished)
-	f.nonNegative32(at.Child("backoffLimitPerIndex"), s.BackoffLimitPerIndex)
-	f.nonNegative32(at.Child("maxFailedIndexes"), s.MaxFailedIndexes)
-	optional(f, at.Child("completionMode"), s.CompletionMode, batchv1.NonIndexedCompletion, batchv1.IndexedCompletion)
-	f.indexedJob(s, at)
-	f.podFailurePolicy(s, at.Child("podFailurePolicy").Child("rules"))
-	optional(f, at.Child("podReplacementPolicy"), s.PodReplacementPolicy, batchv1.Failed, batchv1.TerminatingOrFailed)
+	f.validateNonNegative32(at.Child("backoffLimit"), s.BackoffLimit)
+	f.validateNonNegative32(at.Child("ttlSecondsAfterFinished"), s.TTLSecondsAfterFinished)
+	f.validateNonNegative32(at.Child("backoffLimitPerIndex"), s.BackoffLimitPerIndex)
+	f.validateNonNegative32(at.Child("maxFailedIndexes"), s.MaxFailedIndexes)
+	validateOptionalEnum(f, at.Child("completionMode"), s.CompletionMode, batchv1.NonIndexedCompletion, batchv1.IndexedCompletion)
+	f.validateIndexedJob(s, at)
+	f.validatePodFailurePolicy(s, at.Child("podFailurePolicy").Child("rules"))
+	validateOptionalEnum(f, at.Child("podReplacementPolicy"), s.PodReplacementPolicy, batchv1.Failed, batchv1.TerminatingOrFailed)
 	if s.PodFailurePolicy != nil && s.PodReplacementPolicy != nil && *s.PodReplacementPolicy != batchv1.Failed {
 		f.add(field.NotSupported(at.Child("podReplacementPolicy"), *s.PodReplacementPolicy,
 			[]batchv1.PodReplacementPolicy{batchv1.Failed}))
 	}
-	f.podTemplate(&s.Template, at.Child("template"))
+	f.validatePodTemplate(&s.Template, at.Child("template"))
 	policy := at.Child("template").Child("spec").Child("restartPolicy")
 	switch s.Template.Spec.RestartPolicy {
 	case corev1.RestartPolicyAlways, "":
@@ -355,17 +355,17 @@ func (f *found) jobSpec(s *batchv1.JobSpec, at *field.Path) {
 	}
 }
 
-func (f *found) updatedJob(j, old *batchv1.Job) {
+func (f *validator) validateJobUpdate(j, old *batchv1.Job) {
 	at := specPath()
-	f.job(j)
+	f.validateJob(j)
 	indexed := j.Spec.CompletionMode != nil && *j.Spec.CompletionMode == batchv1.IndexedCompletion
 	if !indexed {
-		f.immutable(at.Child("completions"), j.Spec.Completions, old.Spec.Completions)
+		f.validateImmutable(at.Child("completions"), j.Spec.Completions, old.Spec.Completions)
 	} else if !equality.Semantic.DeepEqual(j.Spec.Completions, old.Spec.Completions) && j.Spec.Completions != nil &&
 		(j.Spec.Parallelism == nil || *j.Spec.Completions != *j.Spec.Parallelism) {
 		f.invalid(at.Child("completions"), j.Spec.Completions, "can only be modified in tandem with spec.parallelism")
 	}
-	f.immutable(at.Child("selector"), j.Spec.Selector, old.Spec.Selector)
+	f.validateImmutable(at.Child("selector"), j.Spec.Selector, old.Spec.Selector)
 	template := &old.Spec.Template
 	if old.Spec.Suspend != nil && *old.Spec.Suspend && old.Status.StartTime == nil {
 		template = template.DeepCopy() // scheduling constraints are mutable while a suspended Job has never started
@@ -375,34 +375,34 @@ func (f *found) updatedJob(j, old *batchv1.Job) {
 		template.Spec.Affinity = j.Spec.Template.Spec.Affinity
 		template.Annotations, template.Labels = j.Spec.Template.Annotations, j.Spec.Template.Labels
 	}
-	f.immutable(at.Child("template"), &j.Spec.Template, template)
-	f.immutable(at.Child("completionMode"), j.Spec.CompletionMode, old.Spec.CompletionMode)
-	f.immutable(at.Child("podFailurePolicy"), j.Spec.PodFailurePolicy, old.Spec.PodFailurePolicy)
-	f.immutable(at.Child("backoffLimitPerIndex"), j.Spec.BackoffLimitPerIndex, old.Spec.BackoffLimitPerIndex)
-	f.immutable(at.Child("managedBy"), j.Spec.ManagedBy, old.Spec.ManagedBy)
-	f.immutable(at.Child("successPolicy"), j.Spec.SuccessPolicy, old.Spec.SuccessPolicy)
+	f.validateImmutable(at.Child("template"), &j.Spec.Template, template)
+	f.validateImmutable(at.Child("completionMode"), j.Spec.CompletionMode, old.Spec.CompletionMode)
+	f.validateImmutable(at.Child("podFailurePolicy"), j.Spec.PodFailurePolicy, old.Spec.PodFailurePolicy)
+	f.validateImmutable(at.Child("backoffLimitPerIndex"), j.Spec.BackoffLimitPerIndex, old.Spec.BackoffLimitPerIndex)
+	f.validateImmutable(at.Child("managedBy"), j.Spec.ManagedBy, old.Spec.ManagedBy)
+	f.validateImmutable(at.Child("successPolicy"), j.Spec.SuccessPolicy, old.Spec.SuccessPolicy)
 }
 
 // validateCronJob validates a CronJob as pkg/apis/batch/validation/validation.go does in v1.36. The name must leave
 // room for the suffix of its Jobs' names.
-func (f *found) cronJob(c *batchv1.CronJob) {
-	f.meta(c, subdomainName)
+func (f *validator) validateCronJob(c *batchv1.CronJob) {
+	f.validateMeta(c, subdomainName)
 	if len(c.Name) > 52 { // the 63-character limit minus an 11-character Job name suffix
 		f.invalid(field.NewPath("metadata").Child("name"), c.Name, "must be no more than 52 characters")
 	}
 	if c.Spec.Schedule == "" {
 		f.required(specPath().Child("schedule"), "")
-	} else if wrong := schedule(c.Spec.Schedule); wrong != "" {
+	} else if wrong := scheduleError(c.Spec.Schedule); wrong != "" {
 		f.invalid(specPath().Child("schedule"), c.Spec.Schedule, wrong)
 	}
-	optional(f, specPath().Child("concurrencyPolicy"), &c.Spec.ConcurrencyPolicy, batchv1.AllowConcurrent,
+	validateOptionalEnum(f, specPath().Child("concurrencyPolicy"), &c.Spec.ConcurrencyPolicy, batchv1.AllowConcurrent,
 		batchv1.ForbidConcurrent, batchv1.ReplaceConcurrent)
 	if c.Spec.StartingDeadlineSeconds != nil {
-		f.nonNegative(specPath().Child("startingDeadlineSeconds"), *c.Spec.StartingDeadlineSeconds)
+		f.validateNonNegative(specPath().Child("startingDeadlineSeconds"), *c.Spec.StartingDeadlineSeconds)
 	}
-	f.jobSpec(&c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate").Child("spec"))
-	f.nonNegative32(specPath().Child("successfulJobsHistoryLimit"), c.Spec.SuccessfulJobsHistoryLimit)
-	f.nonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
+	f.validateJobSpec(&c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate").Child("spec"))
+	f.validateNonNegative32(specPath().Child("successfulJobsHistoryLimit"), c.Spec.SuccessfulJobsHistoryLimit)
+	f.validateNonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
 }
 
 // MaxPods is the maximum number of pods that one workload may request at a time. It equals the maximum that Kubernetes
@@ -415,12 +415,12 @@ const TooManyPods = "ksim simulates at most 150000 pods, the most that Kubernete
 	"would accept this value)"
 
 // validateReplicas validates a workload's optional replica count.
-func (f *found) replicas(at *field.Path, count *int32) {
-	f.nonNegative32(at, count)
-	f.withinPodLimit(at, count)
+func (f *validator) validateReplicas(at *field.Path, count *int32) {
+	f.validateNonNegative32(at, count)
+	f.validatePodLimit(at, count)
 }
 
-func (f *found) withinPodLimit(at *field.Path, count *int32) {
+func (f *validator) validatePodLimit(at *field.Path, count *int32) {
 	if count != nil && *count > MaxPods {
 		f.invalid(at, *count, TooManyPods)
 	}

@@ -11,7 +11,7 @@ import (
 
 // MissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
 // have, and "" otherwise. Kinds that are only stored have their own warning; see Resource.Warning.
-func Unattended(obj runtime.Object) string {
+func MissingController(obj runtime.Object) string {
 	switch o := obj.(type) {
 	case *corev1.Service:
 		if o.Spec.Type == corev1.ServiceTypeLoadBalancer {

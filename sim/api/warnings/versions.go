@@ -8,7 +8,7 @@ import (
 // deprecatedVersions lists the API versions that are or were served with a deprecation warning (APILifecycleDeprecated,
 // Removed and Replacement in k8s.io/api and the aggregated APIs;
 // kubernetes.io/docs/reference/using-api/deprecation-guide). An empty kinds field means all kinds.
-var versions = [...]struct {
+var deprecatedVersions = [...]struct {
 	apiVersion, kinds   string
 	deprecated, removed int // minor releases; removed is 0 if the version is still served
 	replacement         string
@@ -40,14 +40,14 @@ var versions = [...]struct {
 }
 
 // deprecationWarningsMinor is the first minor release that warns about deprecated API versions.
-const firstVersions = 19
+const deprecationWarningsMinor = 19
 
 // ForVersion returns the warning that a server of the given minor release adds to every request for a deprecated
 // version of a kind, or "" if the version is not deprecated.
-func OfVersion(minor int, apiVersion, kind string) string {
-	for _, v := range versions {
+func ForVersion(minor int, apiVersion, kind string) string {
+	for _, v := range deprecatedVersions {
 		if v.apiVersion != apiVersion || v.kinds != "" && !strings.Contains(" "+v.kinds+" ", " "+kind+" ") ||
-			minor < max(v.deprecated, firstVersions) {
+			minor < max(v.deprecated, deprecationWarningsMinor) {
 			continue
 		}
 		text := fmt.Sprintf("%s %s is deprecated in v1.%d+", apiVersion, kind, v.deprecated)

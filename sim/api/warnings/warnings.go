@@ -18,23 +18,23 @@ import (
 
 // The first minor releases with each group of warnings about pods and pod templates.
 const (
-	firstPods  = 22
-	firstPorts = 29 // warns about duplicate ports and rewords the duplicate env var warning
-	firstNames = 31 // warns about duplicate port names
+	podWarningsMinor      = 22
+	portWarningsMinor     = 29 // warns about duplicate ports and rewords the duplicate env var warning
+	portNameWarningsMinor = 31 // warns about duplicate port names
 )
 
 // ForObject returns the warnings that an API server of the given release sends when obj is created or its spec changes.
-func Of(release *api.Release, obj runtime.Object) []string {
+func ForObject(release *api.Release, obj runtime.Object) []string {
 	minor := release.Minor
 	template := func(t *corev1.PodTemplateSpec, at ...string) []string {
 		path := field.NewPath(at[0], at[1:]...)
-		return ofPod(minor, &t.ObjectMeta, &t.Spec, path)
+		return podWarnings(minor, &t.ObjectMeta, &t.Spec, path)
 	}
 	switch o := obj.(type) {
 	case *corev1.Service:
-		return ofService(release, o)
+		return serviceWarnings(release, o)
 	case *corev1.Pod:
-		return ofPod(minor, &o.ObjectMeta, &o.Spec, nil)
+		return podWarnings(minor, &o.ObjectMeta, &o.Spec, nil)
 	case *appsv1.Deployment:
 		return template(&o.Spec.Template, "spec", "template")
 	case *appsv1.ReplicaSet:
@@ -56,7 +56,7 @@ func Of(release *api.Release, obj runtime.Object) []string {
 }
 
 // deprecatedNodeLabels lists the node labels that have been renamed, with their warnings (pkg/api/node/util.go).
-var oldLabels = [...][2]string{
+var deprecatedNodeLabels = [...][2]string{
 	{"beta.kubernetes.io/arch", `deprecated since v1.14; use "kubernetes.io/arch" instead`},
 	{"beta.kubernetes.io/os", `deprecated since v1.14; use "kubernetes.io/os" instead`},
 	{"failure-domain.beta.kubernetes.io/region", `deprecated since v1.17; use "topology.kubernetes.io/region" instead`},
@@ -64,8 +64,8 @@ var oldLabels = [...][2]string{
 	{"beta.kubernetes.io/instance-type", `deprecated since v1.17; use "node.kubernetes.io/instance-type" instead`},
 }
 
-func oldLabel(key string) string {
-	for _, l := range oldLabels {
+func deprecatedLabelMessage(key string) string {
+	for _, l := range deprecatedNodeLabels {
 		if l[0] == key {
 			return l[1]
 		}
@@ -74,65 +74,65 @@ func oldLabel(key string) string {
 }
 
 // deprecatedAnnotations lists the pod annotations that were replaced by fields, with their warnings.
-var oldAnnotations = [...][2]string{
+var deprecatedAnnotations = [...][2]string{
 	{"scheduler.alpha.kubernetes.io/critical-pod",
 		`non-functional in v1.16+; use the "priorityClassName" field instead`},
 	{"security.alpha.kubernetes.io/sysctls", `non-functional in v1.11+; use the "sysctls" field instead`},
 	{"security.alpha.kubernetes.io/unsafe-sysctls", `non-functional in v1.11+; use the "sysctls" field instead`},
 }
 
-func ofPod(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.Path) (all []string) {
-	if minor < firstPods {
+func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.Path) (all []string) {
+	if minor < podWarningsMinor {
 		return nil
 	}
-	say := func(where *field.Path, format string, args ...any) {
+	warn := func(where *field.Path, format string, args ...any) {
 		all = append(all, where.String()+": "+fmt.Sprintf(format, args...))
 	}
-	for _, l := range oldLabels {
+	for _, l := range deprecatedNodeLabels {
 		if _, there := spec.NodeSelector[l[0]]; there {
-			say(at.Child("spec", "nodeSelector").Key(l[0]), "%s", l[1])
+			warn(at.Child("spec", "nodeSelector").Key(l[0]), "%s", l[1])
 		}
 	}
 	if a := spec.Affinity; a != nil && a.NodeAffinity != nil {
-		ofNodeAffinity(a.NodeAffinity, at.Child("spec", "affinity", "nodeAffinity"), say)
+		warnNodeAffinity(a.NodeAffinity, at.Child("spec", "affinity", "nodeAffinity"), warn)
 	}
 	for i := range spec.TopologySpreadConstraints {
 		c, here := &spec.TopologySpreadConstraints[i], at.Child("spec", "topologySpreadConstraints").Index(i)
-		if why := oldLabel(c.TopologyKey); why != "" {
-			say(here.Child("topologyKey"), "%s is %s", c.TopologyKey, why)
+		if why := deprecatedLabelMessage(c.TopologyKey); why != "" {
+			warn(here.Child("topologyKey"), "%s is %s", c.TopologyKey, why)
 		}
 		if c.LabelSelector == nil {
-			say(here.Child("labelSelector"), "a null labelSelector results in matching no pod")
+			warn(here.Child("labelSelector"), "a null labelSelector results in matching no pod")
 		}
 	}
 	annotations := at.Child("metadata", "annotations")
-	for _, a := range oldAnnotations {
+	for _, a := range deprecatedAnnotations {
 		if _, there := meta.Annotations[a[0]]; there {
-			say(annotations.Key(a[0]), "%s", a[1])
+			warn(annotations.Key(a[0]), "%s", a[1])
 		}
 	}
-	ofSeccomp(minor, meta, spec, annotations, say)
+	warnSeccomp(minor, meta, spec, annotations, warn)
 	eachContainer(spec, at.Child("spec"), func(c *corev1.Container, here *field.Path) {
-		ofContainer(minor, c, here, say)
+		warnContainer(minor, c, here, warn)
 	})
-	if minor >= firstPorts {
-		ofPorts(minor, spec, at.Child("spec"), say)
+	if minor >= portWarningsMinor {
+		warnPorts(minor, spec, at.Child("spec"), warn)
 	}
 	if g := spec.TerminationGracePeriodSeconds; g != nil && *g < 0 {
-		say(at.Child("spec", "terminationGracePeriodSeconds"),
+		warn(at.Child("spec", "terminationGracePeriodSeconds"),
 			"must be >= 0; negative values are invalid and will be treated as 1")
 	}
 	return all
 }
 
 // warnFunc adds a warning about a field.
-type sayer func(where *field.Path, format string, args ...any)
+type warnFunc func(where *field.Path, format string, args ...any)
 
-func ofNodeAffinity(a *corev1.NodeAffinity, at *field.Path, say sayer) {
+func warnNodeAffinity(a *corev1.NodeAffinity, at *field.Path, warn warnFunc) {
 	term := func(t *corev1.NodeSelectorTerm, here *field.Path) {
 		for i, e := range t.MatchExpressions {
-			if why := oldLabel(e.Key); why != "" {
-				say(here.Child("matchExpressions").Index(i).Child("key"), "%s is %s", e.Key, why)
+			if why := deprecatedLabelMessage(e.Key); why != "" {
+				warn(here.Child("matchExpressions").Index(i).Child("key"), "%s is %s", e.Key, why)
 			}
 		}
 	}
@@ -149,20 +149,20 @@ func ofNodeAffinity(a *corev1.NodeAffinity, at *field.Path, say sayer) {
 }
 
 // warnSeccomp warns about the seccomp annotations that the seccompProfile field replaced.
-func ofSeccomp(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annotations *field.Path, say sayer) {
+func warnSeccomp(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annotations *field.Path, warn warnFunc) {
 	words := `non-functional in v1.27+; use the "seccompProfile" field instead`
 	if minor < 27 {
 		words = `deprecated since v1.19, non-functional in v1.27+; use the "seccompProfile" field instead`
 	}
 	if _, there := meta.Annotations[corev1.SeccompPodAnnotationKey]; there &&
 		(spec.SecurityContext == nil || spec.SecurityContext.SeccompProfile == nil) {
-		say(annotations.Key(corev1.SeccompPodAnnotationKey), "%s", words)
+		warn(annotations.Key(corev1.SeccompPodAnnotationKey), "%s", words)
 	}
 	eachContainer(spec, nil, func(c *corev1.Container, _ *field.Path) {
 		key := corev1.SeccompContainerAnnotationKeyPrefix + c.Name
 		if _, there := meta.Annotations[key]; there &&
 			(c.SecurityContext == nil || c.SecurityContext.SeccompProfile == nil) {
-			say(annotations.Key(key), "%s", words)
+			warn(annotations.Key(key), "%s", words)
 		}
 	})
 }
@@ -176,31 +176,31 @@ func eachContainer(spec *corev1.PodSpec, at *field.Path, do func(*corev1.Contain
 	}
 }
 
-func ofContainer(minor int, c *corev1.Container, at *field.Path, say sayer) {
+func warnContainer(minor int, c *corev1.Container, at *field.Path, warn warnFunc) {
 	for _, list := range []struct {
 		name   string
 		values corev1.ResourceList
 	}{{"limits", c.Resources.Limits}, {"requests", c.Resources.Requests}} {
 		if value, ok := list.values[corev1.ResourceMemory]; ok && value.MilliValue()%1000 != 0 {
-			say(at.Child("resources", list.name).Key(string(corev1.ResourceMemory)),
+			warn(at.Child("resources", list.name).Key(string(corev1.ResourceMemory)),
 				"fractional byte value %q is invalid, must be an integer", value.String())
 		}
 	}
 	hides := "hides previous definition of %q"
-	if minor >= firstPorts {
+	if minor >= portWarningsMinor {
 		hides += ", which may be dropped when using apply"
 	}
 	for i, e := range c.Env {
 		reference := "$(" + e.Name + ")"
 		if slices.ContainsFunc(c.Env[:i], func(other corev1.EnvVar) bool { return other.Name == e.Name }) &&
 			(e.ValueFrom != nil || e.Value == reference || !strings.Contains(e.Value, reference)) {
-			say(at.Child("env").Index(i), hides, e.Name)
+			warn(at.Child("env").Index(i), hides, e.Name)
 		}
 	}
 }
 
 // warnPorts warns about conflicting container ports within a pod.
-func ofPorts(minor int, spec *corev1.PodSpec, at *field.Path, say sayer) {
+func warnPorts(minor int, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
 	type block struct {
 		port corev1.ContainerPort
 		at   *field.Path
@@ -210,38 +210,38 @@ func ofPorts(minor int, spec *corev1.PodSpec, at *field.Path, say sayer) {
 		for i, port := range c.Ports {
 			b := block{port, here.Child("ports").Index(i)}
 			if port.HostIP != "" && port.HostPort == 0 {
-				say(b.at, "hostIP set without hostPort: %+v", port)
+				warn(b.at, "hostIP set without hostPort: %+v", port)
 			}
 			for _, other := range before {
 				o := other.port
 				switch {
 				case o.ContainerPort != port.ContainerPort || o.Protocol != port.Protocol:
 				case o.HostIP == port.HostIP && o.HostPort == port.HostPort:
-					say(b.at, "duplicate port definition with %s", other.at)
+					warn(b.at, "duplicate port definition with %s", other.at)
 				case o.HostPort == 0 || port.HostPort == 0:
-					say(b.at, "overlapping port definition with %s", other.at)
+					warn(b.at, "overlapping port definition with %s", other.at)
 				case o.HostPort == port.HostPort && (o.HostIP == "") != (port.HostIP == ""):
-					say(b.at, "dangerously ambiguous port definition with %s", other.at)
+					warn(b.at, "dangerously ambiguous port definition with %s", other.at)
 				}
 			}
 			before = append(before, b)
 		}
 	})
-	if minor < firstNames {
+	if minor < portNameWarningsMinor {
 		return
 	}
 	for i, b := range before {
 		first := slices.IndexFunc(before[:i], func(o block) bool { return o.port.Name == b.port.Name })
 		if b.port.Name != "" && first >= 0 {
-			say(b.at, "duplicate port name %q with %s, services and probes that select ports by name will use %[2]s",
+			warn(b.at, "duplicate port name %q with %s, services and probes that select ports by name will use %[2]s",
 				b.port.Name, before[first].at)
 		}
 	}
 }
 
-func ofService(release *api.Release, s *corev1.Service) (all []string) {
+func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 	minor := release.Minor
-	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	address := func(name string, index int, value string) {
 		at := field.NewPath("spec", name)
 		if index >= 0 {
@@ -250,18 +250,18 @@ func ofService(release *api.Release, s *corev1.Service) (all []string) {
 		all = append(all, validation.GetWarningsForIP(at, value)...)
 	}
 	if _, there := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; there && minor >= 27 {
-		say("annotation %s is deprecated, please use %s instead", corev1.DeprecatedAnnotationTopologyAwareHints,
+		warn("annotation %s is deprecated, please use %s instead", corev1.DeprecatedAnnotationTopologyAwareHints,
 			corev1.AnnotationTopologyMode)
 	}
 	if minor >= 34 && s.Spec.Type == corev1.ServiceTypeClusterIP && s.Spec.ClusterIP == corev1.ClusterIPNone {
 		if s.Spec.LoadBalancerIP != "" {
-			say("spec.loadBalancerIP is ignored for headless services")
+			warn("spec.loadBalancerIP is ignored for headless services")
 		}
 		if len(s.Spec.ExternalIPs) > 0 {
-			say("spec.externalIPs is ignored for headless services")
+			warn("spec.externalIPs is ignored for headless services")
 		}
 		if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP || minor == 34 && release.Patch < 2 {
-			say("spec.SessionAffinity is ignored for headless services")
+			warn("spec.SessionAffinity is ignored for headless services")
 		}
 	}
 	if minor >= 27 {
@@ -269,7 +269,7 @@ func ofService(release *api.Release, s *corev1.Service) (all []string) {
 			address("externalIPs", i, ip)
 		}
 		if minor >= 36 && len(s.Spec.ExternalIPs) > 0 {
-			say("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
+			warn("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
 		}
 		if s.Spec.LoadBalancerIP != "" {
 			address("loadBalancerIP", -1, s.Spec.LoadBalancerIP)
@@ -277,10 +277,10 @@ func ofService(release *api.Release, s *corev1.Service) (all []string) {
 	}
 	if minor >= 29 {
 		if s.Spec.Type == corev1.ServiceTypeExternalName && len(s.Spec.ExternalIPs) > 0 {
-			say("spec.externalIPs is ignored when spec.type is %q", corev1.ServiceTypeExternalName)
+			warn("spec.externalIPs is ignored when spec.type is %q", corev1.ServiceTypeExternalName)
 		}
 		if s.Spec.Type != corev1.ServiceTypeExternalName && s.Spec.ExternalName != "" {
-			say("spec.externalName is ignored when spec.type is not %q", corev1.ServiceTypeExternalName)
+			warn("spec.externalName is ignored when spec.type is not %q", corev1.ServiceTypeExternalName)
 		}
 	}
 	return all

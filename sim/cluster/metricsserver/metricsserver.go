@@ -33,7 +33,7 @@ const (
 	scrapeTimeout = 10 * time.Second
 	// minFreshContainerAge is how long a new container must have run before its start time can serve as its first
 	// reading.
-	freshWindow = 10 * time.Second
+	minFreshContainerAge = 10 * time.Second
 )
 
 // Server is a running metrics server.
@@ -60,21 +60,21 @@ func Start(p *hardware.Process, client api.Client, resolution time.Duration) *Se
 // scrape queries all kubelets and stores their readings once the last one has responded or timed out.
 func (s *Server) scrape() {
 	s.process.Scope().After(s.resolution, "scrape", s.scrape)
-	batch, open := map[string]*metrics.Readings{}, 0
+	batch, pending := map[string]*metrics.Readings{}, 0
 	for _, node := range s.nodes.List() {
 		for _, a := range node.Status.Addresses {
 			if a.Type != corev1.NodeInternalIP {
 				continue
 			}
-			open++
+			pending++
 			address := fmt.Sprintf("%s:%d", a.Address, node.Status.DaemonEndpoints.KubeletEndpoint.Port)
-			ask := &api.Request{Verb: api.Get, Path: metrics.KubeletPath}
-			s.kubelets.Start(address, ask, scrapeTimeout, func(answer any, _ error) {
+			request := &api.Request{Verb: api.Get, Path: metrics.KubeletPath}
+			s.kubelets.Start(address, request, scrapeTimeout, func(answer any, _ error) {
 				if readings, ok := answer.(*metrics.Readings); ok {
 					batch[node.Name] = readings
 				}
-				open--
-				if open == 0 {
+				pending--
+				if pending == 0 {
 					s.store(batch)
 				}
 			})
@@ -118,7 +118,7 @@ func (s *Server) storePods(before, now *metrics.Readings) {
 		key := api.Key{Namespace: r.Namespace, Name: r.Pod}
 		first, known := earlier[run(r)]
 		window := now.At.Sub(before.At)
-		if age := now.At.Sub(r.Started); age >= freshWindow && age < s.resolution {
+		if age := now.At.Sub(r.Started); age >= minFreshContainerAge && age < s.resolution {
 			first = metrics.Reading{}
 			known = true
 			window = age
@@ -146,7 +146,7 @@ func usage(first, second metrics.Reading, window time.Duration) corev1.ResourceL
 }
 
 // Serve handles a request to the metrics API.
-func (s *Server) Answer(call *hardware.Call, q metrics.Query) {
+func (s *Server) Serve(call *hardware.Call, q metrics.Query) {
 	s.process.Go("request", func(p *sim.Proc) {
 		answer, err := s.find(p, q)
 		if err != nil {
@@ -178,7 +178,7 @@ func (s *Server) find(p *sim.Proc, q metrics.Query) (any, error) {
 		return nil, err
 	}
 	if q.Name != "" {
-		m, ok := s.of(resp.Object)
+		m, ok := s.metricsFor(resp.Object)
 		if !ok {
 			return nil, apierrors.NewNotFound(q.GroupResource(), api.KeyOf(resp.Object).String())
 		}
@@ -188,14 +188,14 @@ func (s *Server) find(p *sim.Proc, q metrics.Query) (any, error) {
 	list := metrics.List{Items: []metrics.Metrics{}}
 	list.Kind, list.APIVersion = kind+"List", metrics.GroupVersion
 	for _, obj := range resp.Items {
-		if m, ok := s.of(obj); ok {
+		if m, ok := s.metricsFor(obj); ok {
 			list.Items = append(list.Items, m)
 		}
 	}
 	return list, nil
 }
 
-func (s *Server) of(obj api.Object) (m metrics.Metrics, ok bool) {
+func (s *Server) metricsFor(obj api.Object) (m metrics.Metrics, ok bool) {
 	found := s.measured[api.KeyOf(obj)]
 	if found == nil {
 		return m, false

@@ -24,8 +24,8 @@ type Package struct {
 // Names returns the names of the packages in the Kubernetes repositories.
 func Names() []string { return []string{"kubeadm", "kubectl", "kubelet"} }
 
-func database(list []Package) hardware.Content {
-	return &hardware.Rendered{Of: list, Text: func() []byte {
+func statusFileContent(list []Package) hardware.Content {
+	return &hardware.LazyText{Value: list, Text: func() []byte {
 		var b strings.Builder
 		for _, p := range list {
 			want := "install"
@@ -45,8 +45,8 @@ func Installed(m *hardware.Machine) []Package {
 	if err != nil {
 		return nil
 	}
-	if r, ok := content.(*hardware.Rendered); ok {
-		if list, ok := r.Of.([]Package); ok {
+	if r, ok := content.(*hardware.LazyText); ok {
+		if list, ok := r.Value.([]Package); ok {
 			return slices.Clone(list)
 		}
 	}
@@ -69,7 +69,7 @@ func Installed(m *hardware.Machine) []Package {
 
 // Store durably writes a machine's dpkg database. It returns hardware.ErrNoSpace if the disk is full.
 func Store(m *hardware.Machine, list []Package) error {
-	return m.Disk().WriteSync(StatusFile, database(slices.Clone(list)))
+	return m.Disk().WriteSync(StatusFile, statusFileContent(slices.Clone(list)))
 }
 
 // Release returns the release of the named program on a machine. A binary in BinDir takes precedence over the installed

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestARepositoryFindsItsOwnVersionsOnly(t *testing.T) {
+func TestRepositoryFindsOnlyItsOwnVersions(t *testing.T) {
 	for repository, requests := range map[Repository]map[string]string{ // any order: each repository is checked independently
 		36: {"1.36.0": "", "1.36.0-1.1": "1.36.0-1.1", "1.36.0-*": "1.36.0-1.1", "1.36.*": "1.36.0-1.1",
 			"1.36.2-*": "1.36.2-1.1", "1.36.0-00": "", "1.35.0-1.1": "", "1.35.*": "", "1.99.0": "", "v1.36.0": "",

@@ -33,10 +33,10 @@ type Repository int
 const Legacy Repository = 0
 
 // firstPerMinorRepo is the oldest minor release available on pkgs.k8s.io.
-const firstSeparate = 24
+const firstPerMinorRepo = 24
 
 // lastLegacyPatch maps minor releases to the last patch published on apt.kubernetes.io before it was frozen.
-var lastLegacy = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
+var lastLegacyPatch = map[int]int{25: 14, 26: 9, 27: 6, 28: 2}
 
 // RepositoryOf returns the repository from which a release was installed when it was current.
 func RepositoryOf(r *api.Release) Repository {
@@ -50,12 +50,14 @@ func (p Repository) has(r *api.Release) bool {
 	if p != Legacy {
 		return r.Minor == int(p)
 	}
-	last, frozen := lastLegacy[r.Minor]
-	return r.Minor <= firstSeparate || frozen && r.Patch <= last
+	last, frozen := lastLegacyPatch[r.Minor]
+	return r.Minor <= firstPerMinorRepo || frozen && r.Patch <= last
 }
 
 // Exists reports whether the repository exists on the package server.
-func (p Repository) Exists() bool { return p == Legacy || p >= firstSeparate && p <= api.NewestMinor }
+func (p Repository) Exists() bool {
+	return p == Legacy || p >= firstPerMinorRepo && p <= api.NewestMinor
+}
 
 // URL returns the address of the repository.
 func (p Repository) URL() string {
@@ -80,7 +82,7 @@ func (p Repository) ListFile() string {
 
 // List returns the content of ListFile.
 func (p Repository) List() hardware.Content {
-	return &hardware.Rendered{Text: func() (text []byte) {
+	return &hardware.LazyText{Text: func() (text []byte) {
 		for _, name := range Names() {
 			for _, version := range p.Versions() {
 				text = fmt.Appendf(text, "Package: %s\nVersion: %s\nArchitecture: amd64\n\n", name, version)

@@ -19,12 +19,12 @@ const Dir = "/etc/kubernetes/pki/"
 // Default validity periods of CA and leaf certificates (constants.go CACertificateValidityPeriod,
 // CertificateValidityPeriod, v1.36).
 const (
-	AuthorityTerm = 10 * 365 * 24 * time.Hour
-	Term          = 365 * 24 * time.Hour
+	DefaultCAValidity = 10 * 365 * 24 * time.Hour
+	DefaultValidity   = 365 * 24 * time.Hour
 )
 
 // Validity holds the validity periods of new leaf and CA certificates. Zero means kubeadm's default.
-type Terms struct{ Certificate, Authority time.Duration }
+type Validity struct{ Certificate, CA time.Duration }
 
 // Certificate describes one of the certificates that kubeadm creates.
 type Certificate struct {
@@ -67,13 +67,15 @@ func Certificates(etcd bool) []Certificate {
 }
 
 // IsCA reports whether the certificate is a certificate authority.
-func (c *Certificate) Authority() bool { return c.Signer == "" }
+func (c *Certificate) IsCA() bool { return c.Signer == "" }
 
 // Read reads the certificate from a machine's disk. It returns hardware.ErrNotExist or hardware.ErrNoCertificate on
 // failure.
-func (c *Certificate) Read(m *hardware.Machine) (hardware.Certificate, error) { return read(m, c.File) }
+func (c *Certificate) Read(m *hardware.Machine) (hardware.Certificate, error) {
+	return readCertificate(m, c.File)
+}
 
-func read(m *hardware.Machine, file string) (hardware.Certificate, error) {
+func readCertificate(m *hardware.Machine, file string) (hardware.Certificate, error) {
 	text, err := m.Disk().ReadFile(Dir + file + ".crt")
 	if err != nil {
 		return hardware.Certificate{}, err
@@ -84,18 +86,18 @@ func read(m *hardware.Machine, file string) (hardware.Certificate, error) {
 // Create writes the certificate and its key, signed by the CA on the machine. For a CA, serial distinguishes it from
 // earlier CAs of the same name; a cluster's original CAs have none. It fails if the CA's files cannot be read or the
 // disk is full.
-func (c *Certificate) Make(m *hardware.Machine, serial string, terms Terms) error {
+func (c *Certificate) Create(m *hardware.Machine, serial string, terms Validity) error {
 	subject := c.Subject
 	switch {
-	case c.Authority():
+	case c.IsCA():
 		if serial != "" {
 			subject += ", serialNumber=" + serial
 		}
-		return terms.issue(m, Dir+c.File, subject, authorityNow(m, subject))
+		return terms.issue(m, Dir+c.File, subject, newCA(m, subject))
 	case subject == "":
 		subject = m.Name
 	}
-	signer, err := read(m, c.Signer)
+	signer, err := readCertificate(m, c.Signer)
 	if err != nil {
 		return fmt.Errorf("couldn't load the certificate file %s%s.crt: %w", Dir, c.Signer, err)
 	}
@@ -105,7 +107,7 @@ func (c *Certificate) Make(m *hardware.Machine, serial string, terms Terms) erro
 // Issue writes a certificate and its key to path.crt and path.key, valid from now. It returns hardware.ErrNoSpace if
 // the disk is full.
 func Issue(m *hardware.Machine, path, subject, issuer string) error {
-	return Terms{}.issue(m, path, subject, authorityNow(m, issuer))
+	return Validity{}.issue(m, path, subject, newCA(m, issuer))
 }
 
 // Backdate is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
@@ -113,14 +115,14 @@ func Issue(m *hardware.Machine, path, subject, issuer string) error {
 const Backdate = 5 * time.Minute
 
 // newCA returns the subject and NotBefore of a CA that is created now.
-func authorityNow(m *hardware.Machine, name string) hardware.Certificate {
+func newCA(m *hardware.Machine, name string) hardware.Certificate {
 	return hardware.Certificate{Subject: name, NotBefore: m.Clock().Now().Add(-Backdate)}
 }
 
-func (t Terms) issue(m *hardware.Machine, path, subject string, signer hardware.Certificate) error {
-	term := cmp.Or(t.Certificate, Term)
+func (t Validity) issue(m *hardware.Machine, path, subject string, signer hardware.Certificate) error {
+	term := cmp.Or(t.Certificate, DefaultValidity)
 	if subject == signer.Subject {
-		term = cmp.Or(t.Authority, AuthorityTerm)
+		term = cmp.Or(t.CA, DefaultCAValidity)
 	}
 	made := hardware.Certificate{Subject: subject, Issuer: signer.Subject, NotBefore: signer.NotBefore,
 		NotAfter: m.Clock().Now().Add(term)}
@@ -131,12 +133,12 @@ func (t Terms) issue(m *hardware.Machine, path, subject string, signer hardware.
 }
 
 // serviceAccountKeyFiles names the files of the key pair that signs service account tokens.
-var accountKeys = [...]string{"sa.key", "sa.pub"}
+var serviceAccountKeyFiles = [...]string{"sa.key", "sa.pub"}
 
 // WriteServiceAccountKeys writes the key pair that signs service account tokens. It returns hardware.ErrNoSpace if the
 // disk is full.
-func MakeAccountKeys(m *hardware.Machine) error {
-	for _, name := range accountKeys {
+func WriteServiceAccountKeys(m *hardware.Machine) error {
+	for _, name := range serviceAccountKeyFiles {
 		if err := m.Disk().Write(Dir+name, hardware.Bytes(hardware.PrivateKey("service-accounts"))); err != nil {
 			return err
 		}
@@ -146,13 +148,13 @@ func MakeAccountKeys(m *hardware.Machine) error {
 
 // ClientIdentity returns a client certificate for a user's kubeconfig, signed by the CA on the machine. It fails if the
 // CA's files cannot be read.
-func Client(m *hardware.Machine, user string, terms Terms) (controlplane.Identity, error) {
-	signer, err := read(m, "ca")
+func ClientIdentity(m *hardware.Machine, user string, terms Validity) (controlplane.Identity, error) {
+	signer, err := readCertificate(m, "ca")
 	if err != nil {
 		return controlplane.Identity{}, fmt.Errorf("couldn't create a kubeconfig; the CA files couldn't be loaded: failed "+
 			"to load certificate: couldn't load the certificate file %sca.crt: open %[1]sca.crt: %w", Dir, err)
 	}
 	return controlplane.Identity{Authority: signer.Subject, Certificate: hardware.Certificate{Subject: user,
 		Issuer: signer.Subject, NotBefore: signer.NotBefore,
-		NotAfter: m.Clock().Now().Add(cmp.Or(terms.Certificate, Term))}}, nil
+		NotAfter: m.Clock().Now().Add(cmp.Or(terms.Certificate, DefaultValidity))}}, nil
 }

@@ -6,22 +6,22 @@ import (
 )
 
 // BalancerKind is the type of load balancer through which clients reach the API servers.
-type Kind string
+type BalancerKind string
 
 // The kinds of load balancers.
 const (
-	HAProxy    Kind = "haproxy"    // HAProxy; several instances share a virtual IP through keepalived, without a check script
-	KubeVIP    Kind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
-	Keepalived Kind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
-	PerNode    Kind = "per-node"   // each node runs its own local proxy
-	DNS        Kind = "dns"        // one DNS name resolves to all API servers
-	AWS        Kind = "aws"
-	Azure      Kind = "azure"
-	GCP        Kind = "gcp"
+	HAProxy    BalancerKind = "haproxy"    // HAProxy; several instances share a virtual IP through keepalived, without a check script
+	KubeVIP    BalancerKind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
+	Keepalived BalancerKind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
+	PerNode    BalancerKind = "per-node"   // each node runs its own local proxy
+	DNS        BalancerKind = "dns"        // one DNS name resolves to all API servers
+	AWS        BalancerKind = "aws"
+	Azure      BalancerKind = "azure"
+	GCP        BalancerKind = "gcp"
 )
 
 // IsCloud reports whether k is a cloud load balancer, which has no machine and never fails.
-func (k Kind) Cloud() bool { return k == AWS || k == Azure || k == GCP }
+func (k BalancerKind) IsCloud() bool { return k == AWS || k == Azure || k == GCP }
 
 // Hairpin is how a cloud load balancer treats a connection from one of its own control plane backends.
 type Hairpin string
@@ -43,8 +43,8 @@ const (
 
 // LoadBalancer describes the load balancer in front of the API servers.
 type LoadBalancer struct {
-	Kind        Kind
-	On          Placement
+	Kind        BalancerKind
+	Placement   Placement
 	Script      Script // the check script, for kind Keepalived
 	Lease       Lease  // leader election timing, for kind KubeVIP
 	Balance     bool   // kube-vip spreads connections across all API servers
@@ -89,10 +89,10 @@ const APIPort = 6443
 
 // colocatedProxyPort is the port of an HAProxy that shares a machine with an API server, which already uses APIPort on
 // all addresses. 8443 is the conventional choice.
-const besidePort = 8443
+const colocatedProxyPort = 8443
 
 // Balancer returns the kind of the cluster's load balancer, or "" if it has none.
-func (c *Cluster) Balancer() Kind {
+func (c *ClusterSpec) Balancer() BalancerKind {
 	if c.LoadBalancer == nil {
 		return ""
 	}
@@ -100,9 +100,9 @@ func (c *Cluster) Balancer() Kind {
 }
 
 // balancerMachines returns the dedicated load balancer machines.
-func (c *Cluster) balancerMachines() (all []Machine) {
+func (c *ClusterSpec) balancerMachines() (all []Machine) {
 	lb := c.LoadBalancer
-	if lb == nil || lb.On != OnMachines {
+	if lb == nil || lb.Placement != OnMachines {
 		return nil
 	}
 	for i := range max(lb.Count, 1) {
@@ -116,13 +116,13 @@ func (c *Cluster) balancerMachines() (all []Machine) {
 }
 
 // HasVirtualIP reports whether the address SharedName can move between machines.
-func (c *Cluster) Shared() bool {
-	return c.LoadBalancer != nil && (c.LoadBalancer.On == OnControlPlanes || c.LoadBalancer.Count > 1)
+func (c *ClusterSpec) HasVirtualIP() bool {
+	return c.LoadBalancer != nil && (c.LoadBalancer.Placement == OnControlPlanes || c.LoadBalancer.Count > 1)
 }
 
 // CanHoldEndpoint reports whether a machine can own the address returned by Server.
-func (c *Cluster) Holds(m Machine) bool {
-	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes {
+func (c *ClusterSpec) CanHoldEndpoint(m Machine) bool {
+	if lb := c.LoadBalancer; lb != nil && lb.Placement == OnControlPlanes {
 		return m.Role == RoleControlPlane
 	}
 	return m.Role == RoleLoadBalancer
@@ -130,10 +130,10 @@ func (c *Cluster) Holds(m Machine) bool {
 
 // VirtualIPSpansZones reports whether the virtual IP can move between zones. Because it moves by ARP, this requires one
 // subnet across the zones, which ksim's network has but most clouds do not.
-func (c *Cluster) Stretched() bool {
+func (c *ClusterSpec) VirtualIPSpansZones() bool {
 	zones := map[string]bool{}
 	for _, m := range c.Machines() {
-		if c.Holds(m) {
+		if c.CanHoldEndpoint(m) {
 			zones[m.Zone] = true
 		}
 	}
@@ -141,15 +141,15 @@ func (c *Cluster) Stretched() bool {
 }
 
 // BalancerProcesses returns the names of the load balancer processes that run on a machine.
-func (c *Cluster) Balancing(m Machine) []string {
+func (c *ClusterSpec) BalancerProcesses(m Machine) []string {
 	switch {
 	case c.hasLocalProxy(m):
 		return []string{c.LoadBalancer.Proxy}
-	case !c.Holds(m):
+	case !c.CanHoldEndpoint(m):
 		return nil
 	case c.Balancer() == KubeVIP:
 		return []string{"kube-vip"}
-	case c.Shared():
+	case c.HasVirtualIP():
 		return []string{"haproxy", "keepalived"}
 	}
 	return []string{"haproxy"}
@@ -157,15 +157,15 @@ func (c *Cluster) Balancing(m Machine) []string {
 
 // hasLocalProxy reports whether a machine reaches the API through its own local proxy. Control plane nodes do not need
 // one.
-func (c *Cluster) hasLocalProxy(m Machine) bool {
+func (c *ClusterSpec) hasLocalProxy(m Machine) bool {
 	return c.Balancer() == PerNode && (m.Role == RoleWorker || m.Role == RoleAdmin && c.AdminProxy)
 }
 
 // Server returns the host name at which administrators reach the API: the load balancer, the shared address, or the
 // first control plane node if no load balancer serves them.
-func (c *Cluster) Server() string {
+func (c *ClusterSpec) Server() string {
 	switch {
-	case c.Shared(), c.Balancer() == DNS, c.Balancer().Cloud():
+	case c.HasVirtualIP(), c.Balancer() == DNS, c.Balancer().IsCloud():
 		return SharedName
 	case c.LoadBalancer != nil && c.Balancer() != PerNode:
 		return BalancerName
@@ -174,19 +174,19 @@ func (c *Cluster) Server() string {
 }
 
 // Port returns the port at which the host returned by Server serves the API.
-func (c *Cluster) Port() int {
-	if lb := c.LoadBalancer; lb != nil && lb.On == OnControlPlanes && lb.Kind != KubeVIP {
-		return besidePort
+func (c *ClusterSpec) Port() int {
+	if lb := c.LoadBalancer; lb != nil && lb.Placement == OnControlPlanes && lb.Kind != KubeVIP {
+		return colocatedProxyPort
 	}
 	return APIPort
 }
 
 // Endpoint returns the API's host and port, such as lb-1:6443. This is kubeadm's controlPlaneEndpoint.
-func (c *Cluster) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }
+func (c *ClusterSpec) Endpoint() string { return fmt.Sprintf("%s:%d", c.Server(), c.Port()) }
 
 // EndpointOf returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is Endpoint,
 // except with per-node proxies, where workers use their local proxy and control plane nodes their own API server.
-func (c *Cluster) EndpointOf(m Machine) string {
+func (c *ClusterSpec) EndpointOf(m Machine) string {
 	switch {
 	case c.hasLocalProxy(m):
 		return fmt.Sprintf("127.0.0.1:%d", APIPort)
@@ -198,4 +198,4 @@ func (c *Cluster) EndpointOf(m Machine) string {
 
 // ProxyEndpoint returns the API endpoint in the kube-proxy add-on's ConfigMap. With per-node proxies it is 127.0.0.1,
 // as in kubespray.
-func (c *Cluster) ProxyEndpoint() string { return c.EndpointOf(Machine{Role: RoleWorker}) }
+func (c *ClusterSpec) ProxyEndpoint() string { return c.EndpointOf(Machine{Role: RoleWorker}) }

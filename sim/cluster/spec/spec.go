@@ -28,13 +28,13 @@ const (
 )
 
 // ClusterSpec describes a whole cluster, with all defaults filled in.
-type Cluster struct {
+type ClusterSpec struct {
 	Kubernetes    string // the Kubernetes release, such as v1.36
 	Install       Install
 	Topology      Topology
 	ControlPlanes int
-	Etcd          int              // number of etcd machines; 0 unless the topology is External
-	Placed        map[Role][]Place // custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
+	Etcd          int                         // number of etcd machines; 0 unless the topology is External
+	Placements    map[Role][]MachinePlacement // custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
 	Workers       []Worker
 	Zones         []string
 	Addons        bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
@@ -48,12 +48,12 @@ type Cluster struct {
 	Age           time.Duration     // age of the cluster's certificates when the machines power on
 	Flags         map[string][]Flag // extra flags by component, in scenario file order
 	StartLimit    int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
-	Restored      *Restored         // state copied from another cluster; nil for a new cluster
+	Restored      *RestoredState    // state copied from another cluster; nil for a new cluster
 }
 
 // RestoredState is the state of an existing cluster, which is loaded into etcd before the machines power on.
-type Restored struct {
-	Keys []Key
+type RestoredState struct {
+	Keys []KeyValue
 	UIDs map[types.UID]bool // the UIDs of the objects in Keys
 	// Nodes holds each node's status by name, for its capacity and allocatable resources.
 	Nodes map[string]*corev1.NodeStatus
@@ -62,13 +62,13 @@ type Restored struct {
 }
 
 // KeyValue is an etcd key and its value. It must not be modified.
-type Key struct {
+type KeyValue struct {
 	Name  string
 	Value []byte
 }
 
 // MachinePlacement is a machine's name and, optionally, a zone that overrides the round-robin assignment.
-type Place struct{ Name, Zone string }
+type MachinePlacement struct{ Name, Zone string }
 
 // Worker describes a worker machine. Unset resources get default values.
 type Worker struct {
@@ -129,24 +129,24 @@ const ExaminerName = "Examiner"
 type Machine struct {
 	Name, Zone string
 	Role       Role
-	Member     bool // the machine runs an etcd member
+	RunsEtcd   bool // the machine runs an etcd member
 }
 
 // Has reports whether the machine has the given role. A control plane machine with an etcd member has two roles.
-func (m Machine) Has(r Role) bool { return m.Role == r || r == RoleEtcd && m.Member }
+func (m Machine) Has(r Role) bool { return m.Role == r || r == RoleEtcd && m.RunsEtcd }
 
 // Machines lists all machines in this order: control plane, etcd, workers, load balancers, administrator. Unless the
 // spec says otherwise, the first three groups are each assigned to zones round-robin and the last two have no zone.
-func (c *Cluster) Machines() []Machine {
+func (c *ClusterSpec) Machines() []Machine {
 	var all []Machine
 	for i := 1; i <= c.ControlPlanes; i++ {
-		at := c.place(RoleControlPlane, "cp", i)
-		all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleControlPlane, Member: c.Topology != External})
+		at := c.placementOf(RoleControlPlane, "cp", i)
+		all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleControlPlane, RunsEtcd: c.Topology != External})
 	}
 	if c.Topology == External {
 		for i := 1; i <= c.Etcd; i++ {
-			at := c.place(RoleEtcd, "etcd", i)
-			all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleEtcd, Member: true})
+			at := c.placementOf(RoleEtcd, "etcd", i)
+			all = append(all, Machine{Name: at.Name, Zone: at.Zone, Role: RoleEtcd, RunsEtcd: true})
 		}
 	}
 	for i, w := range c.Workers {
@@ -161,10 +161,10 @@ func (c *Cluster) Machines() []Machine {
 }
 
 // placementOf returns the name and zone of the i-th machine of a role, counting from 1.
-func (c *Cluster) place(role Role, prefix string, i int) Place {
-	at := Place{Name: fmt.Sprintf("%s-%d", prefix, i)}
-	if i <= len(c.Placed[role]) {
-		at = c.Placed[role][i-1]
+func (c *ClusterSpec) placementOf(role Role, prefix string, i int) MachinePlacement {
+	at := MachinePlacement{Name: fmt.Sprintf("%s-%d", prefix, i)}
+	if i <= len(c.Placements[role]) {
+		at = c.Placements[role][i-1]
 	}
 	if at.Zone == "" {
 		at.Zone = c.zone(i)
@@ -172,7 +172,7 @@ func (c *Cluster) place(role Role, prefix string, i int) Place {
 	return at
 }
 
-func (c *Cluster) zone(i int) string {
+func (c *ClusterSpec) zone(i int) string {
 	if len(c.Zones) == 0 {
 		return ""
 	}
@@ -180,7 +180,7 @@ func (c *Cluster) zone(i int) string {
 }
 
 // NodeCount returns the number of machines that run a kubelet.
-func (c *Cluster) Nodes() int {
+func (c *ClusterSpec) NodeCount() int {
 	if c.Install == Kubeadm {
 		return len(c.Workers) + c.ControlPlanes
 	}
@@ -188,10 +188,10 @@ func (c *Cluster) Nodes() int {
 }
 
 // EtcdRoundTrip returns the median round-trip time between the two most distant etcd members, or 0 for a single member.
-func (c *Cluster) RoundTrip() (longest time.Duration) {
+func (c *ClusterSpec) EtcdRoundTrip() (longest time.Duration) {
 	var zones []string
 	for _, m := range c.Machines() {
-		if !m.Member {
+		if !m.RunsEtcd {
 			continue
 		}
 		for _, zone := range zones {
@@ -207,7 +207,7 @@ func (c *Cluster) RoundTrip() (longest time.Duration) {
 }
 
 // ServerProcesses returns the names of the processes on a machine that other components depend on.
-func (c *Cluster) Serves(m Machine) []string {
+func (c *ClusterSpec) ServerProcesses(m Machine) []string {
 	var all []string
 	if m.Has(RoleEtcd) {
 		all = append(all, "etcd")
@@ -218,8 +218,10 @@ func (c *Cluster) Serves(m Machine) []string {
 	case RoleWorker:
 		all = append(all, "kubelet")
 	}
-	return append(all, c.Balancing(m)...)
+	return append(all, c.BalancerProcesses(m)...)
 }
 
 // FirstControlPlane returns the name of the first control plane machine.
-func (c *Cluster) FirstControlPlane() string { return c.place(RoleControlPlane, "cp", 1).Name }
+func (c *ClusterSpec) FirstControlPlane() string {
+	return c.placementOf(RoleControlPlane, "cp", 1).Name
+}

@@ -32,11 +32,11 @@ type World interface {
 	// the kubelet started. While no API server is ready, it returns the current time if the kubelet is running.
 	Heartbeat(node string) sim.Time
 	// APIReady returns, for each control plane machine, whether its API server answers /readyz with ok.
-	APIReady() []Ready
+	APIReady() []APIServerReadiness
 }
 
 // Change describes a change to one object. Old is nil for a creation and New is nil for a deletion.
-type Change struct{ Was, Is api.Object }
+type Change struct{ Old, New api.Object }
 
 // Input is a category of cluster state that a condition can depend on.
 type Input uint8
@@ -64,8 +64,8 @@ const (
 	EtcdLeader   // etcd's leader and lost writes; unlike EtcdState, it does not change on every write
 	LeadersState // which component instances believe that they are the leader
 	APIReadyState
-	Traffic // results of user traffic probes, touched by the prober
-	Inputs  // the number of inputs
+	Traffic   // results of user traffic probes, touched by the prober
+	NumInputs // the number of inputs
 )
 
 // InputOf returns the input for the resource with the given plural name.
@@ -103,14 +103,14 @@ func InputOf(plural string) Input {
 
 // Changes counts how often each input has changed. Total is the sum, so one comparison shows whether anything changed.
 type Changes struct {
-	Total uint64
-	Of    [Inputs]uint64
+	Total   uint64
+	ByInput [NumInputs]uint64
 }
 
 // Touch records that an input has changed.
 func (c *Changes) Touch(i Input) {
 	c.Total++
-	c.Of[i]++
+	c.ByInput[i]++
 }
 
 // Machine is the actual state of a machine.
@@ -141,13 +141,13 @@ type Container struct {
 
 // Etcd is the actual state of the etcd cluster.
 type Etcd struct {
-	Leader    string // name of the raft leader with the highest term, or "" if there is none
-	Term      uint64
-	Quorum    bool // a majority of voting members is up and connected, whether or not there is a leader
-	Revision  int64
-	Forgotten int64    // acknowledged writes that no member has any longer, for example after a restore
-	ClusterID string   // the etcd cluster ID in hexadecimal
-	Members   []Member // the members shown by etcdctl member list
+	Leader     string // name of the raft leader with the highest term, or "" if there is none
+	Term       uint64
+	Quorum     bool // a majority of voting members is up and connected, whether or not there is a leader
+	Revision   int64
+	LostWrites int64    // acknowledged writes that no member has any longer, for example after a restore
+	ClusterID  string   // the etcd cluster ID in hexadecimal
+	Members    []Member // the members shown by etcdctl member list
 }
 
 // Member is the actual state of an etcd member. By default, it has the same name as its machine.
@@ -159,14 +159,14 @@ type Member struct {
 	Term, Commit, Applied uint64
 	// ElectionTimeout is how long the member waits for a message from a leader before it campaigns. ElectionDeadline is
 	// when that timeout expires; it is 0 while the member is in contact with a leader or cannot be elected.
-	Patience    time.Duration
-	Stands      sim.Time
-	Size, Quota int64  // database size and quota in bytes
-	Alarm       string // the alarm that the member has raised, such as NOSPACE
+	ElectionTimeout  time.Duration
+	ElectionDeadline sim.Time
+	Size, Quota      int64  // database size and quota in bytes
+	Alarm            string // the alarm that the member has raised, such as NOSPACE
 }
 
 // APIServerReadiness records whether the API server on a machine is ready.
-type Ready struct {
+type APIServerReadiness struct {
 	Machine string
 	Ready   bool
 }

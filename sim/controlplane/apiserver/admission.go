@@ -31,53 +31,53 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		q.defaultResources(o)
-		q.serviceAccount(o)
+		q.admitServiceAccount(o)
 		if err := q.admitReferences(p, o); err != nil {
 			return err
 		}
 		if err := q.admitOptional(p, o); err != nil {
 			return err
 		}
-		if err := q.priority(o); err != nil {
+		if err := q.admitPriority(o); err != nil {
 			return err
 		}
-		if q.plugin("DefaultTolerationSeconds") {
+		if q.pluginEnabled("DefaultTolerationSeconds") {
 			q.server.addTolerations(o)
 		}
 		if o.Spec.NodeName != "" {
 			o.Labels = q.withTopology(o.Labels, o.Spec.NodeName)
 		}
 	case *corev1.Node:
-		if q.server.release.TaintNodesByCondition && q.plugin("TaintNodesByCondition") {
+		if q.server.release.TaintNodesByCondition && q.pluginEnabled("TaintNodesByCondition") {
 			taintNotReady(o)
 		}
 	case *schedulingv1.PriorityClass:
-		return q.onlyDefault(o)
+		return q.checkSingleDefaultClass(o)
 	case *certificatesv1.CertificateSigningRequest:
-		q.signRequester(o)
+		q.setRequester(o)
 	case *corev1.PersistentVolumeClaim:
-		if !api.HasClass(o) && q.plugin("DefaultStorageClass") {
+		if !api.HasClass(o) && q.pluginEnabled("DefaultStorageClass") {
 			o.Spec.StorageClassName = q.defaultStorageClass()
 		}
-		q.protect(o, api.ClaimProtection)
+		q.addProtectionFinalizer(o, api.ClaimProtection)
 	case *networkingv1.Ingress:
 		q.defaultIngressClass(o)
 	case *corev1.PersistentVolume:
-		q.protect(o, api.VolumeProtection)
+		q.addProtectionFinalizer(o, api.VolumeProtection)
 	case *corev1.Namespace:
 		if o.Labels == nil {
 			o.Labels = map[string]string{}
 		}
 		o.Labels[corev1.LabelMetadataName] = o.Name // as in SetDefaults_Namespace (pkg/apis/core/v1/defaults.go)
-		return q.admitPolicy(o, nil)
+		return q.admitPodSecurityLabels(o, nil)
 	}
 	return nil
 }
 
 // addProtectionFinalizer adds the finalizer that keeps a PV or PVC until a controller finds it unused
 // (storage/storageobjectinuseprotection/admission.go).
-func (q *request) protect(obj api.Object, finalizer string) {
-	if q.plugin("StorageObjectInUseProtection") && !slices.Contains(obj.GetFinalizers(), finalizer) {
+func (q *request) addProtectionFinalizer(obj api.Object, finalizer string) {
+	if q.pluginEnabled("StorageObjectInUseProtection") && !slices.Contains(obj.GetFinalizers(), finalizer) {
 		obj.SetFinalizers(append(obj.GetFinalizers(), finalizer))
 	}
 }
@@ -86,11 +86,11 @@ func (q *request) protect(obj api.Object, finalizer string) {
 func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Service:
-		return q.keepAllocated(p, o, old.(*corev1.Service))
+		return q.updateAllocations(p, o, old.(*corev1.Service))
 	case *schedulingv1.PriorityClass:
-		return q.onlyDefault(o)
+		return q.checkSingleDefaultClass(o)
 	case *corev1.Namespace:
-		return q.admitPolicy(o, old.(*corev1.Namespace))
+		return q.admitPodSecurityLabels(o, old.(*corev1.Namespace))
 	case *corev1.PersistentVolumeClaim:
 		return q.admitResize(o, old.(*corev1.PersistentVolumeClaim))
 	}
@@ -105,7 +105,7 @@ func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	if pod.Spec.PreemptionPolicy == nil {
 		pod.Spec.PreemptionPolicy = was.Spec.PreemptionPolicy
 	}
-	if q.plugin("DefaultTolerationSeconds") {
+	if q.pluginEnabled("DefaultTolerationSeconds") {
 		q.server.addTolerations(pod)
 	}
 	return nil
@@ -116,7 +116,7 @@ func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 func (q *request) admitResize(claim, old *corev1.PersistentVolumeClaim) error {
 	classes := q.server.registryOf(api.StorageClasses).cache
 	if claim.Spec.Resources.Requests.Storage().Cmp(*old.Spec.Resources.Requests.Storage()) <= 0 || classes == nil ||
-		!q.plugin("PersistentVolumeClaimResize") {
+		!q.pluginEnabled("PersistentVolumeClaimResize") {
 		return nil
 	}
 	if old.Status.Phase != corev1.ClaimBound {
@@ -131,7 +131,7 @@ func (q *request) admitResize(claim, old *corev1.PersistentVolumeClaim) error {
 		"must support resize")
 }
 
-func (q *request) plugin(name string) bool {
+func (q *request) pluginEnabled(name string) bool {
 	return !slices.Contains(q.server.options.disabledPlugins, name) && !q.server.kernel.Broken(name)
 }
 
@@ -150,14 +150,14 @@ func (q *request) admitNamespace(p *sim.Proc) error {
 	if !q.Resource.Namespaced || q.Namespace == metav1.NamespaceDefault {
 		return nil
 	}
-	ns, err := q.namespace(p)
+	ns, err := q.getNamespace(p)
 	if err != nil {
 		return err
 	}
 	if ns.Status.Phase != corev1.NamespaceTerminating && ns.DeletionTimestamp == nil {
 		return nil
 	}
-	forbidden := apierrors.NewForbidden(q.Resource.GroupResource(), q.subject(),
+	forbidden := apierrors.NewForbidden(q.Resource.GroupResource(), q.objectName(),
 		fmt.Errorf("unable to create new content in namespace %s because it is being terminated", q.Namespace))
 	forbidden.ErrStatus.Details.Causes = append(forbidden.ErrStatus.Details.Causes, metav1.StatusCause{
 		Type: corev1.NamespaceTerminatingCause, Message: fmt.Sprintf("namespace %s is being terminated", q.Namespace),
@@ -166,7 +166,7 @@ func (q *request) admitNamespace(p *sim.Proc) error {
 }
 
 // getNamespace returns the request's Namespace from the watch cache, or from etcd if it is not cached.
-func (q *request) namespace(p *sim.Proc) (*corev1.Namespace, error) {
+func (q *request) getNamespace(p *sim.Proc) (*corev1.Namespace, error) {
 	g := q.server.registryOf(api.Namespaces)
 	if g.cache != nil {
 		if v := g.cache.find("", q.Namespace); v != nil {
@@ -186,8 +186,8 @@ func (q *request) namespace(p *sim.Proc) (*corev1.Namespace, error) {
 }
 
 // admitServiceAccount defaults a pod's ServiceAccount and mounts its token (serviceaccount/admission.go).
-func (q *request) serviceAccount(pod *corev1.Pod) {
-	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || !q.plugin("ServiceAccount") {
+func (q *request) admitServiceAccount(pod *corev1.Pod) {
+	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || !q.pluginEnabled("ServiceAccount") {
 		return
 	}
 	if pod.Spec.ServiceAccountName == "" {
@@ -238,16 +238,16 @@ func (s *Server) tokenSource() *corev1.ProjectedVolumeSource {
 const (
 	// In this range of minor releases, the system PriorityClasses can be used only in kube-system (priority/admission.go
 	// in v1.11, v1.12, v1.16 and v1.17).
-	systemClassesSince, systemClassesUntil = 12, 16
+	systemClassLimitFirstMinor, systemClassLimitLastMinor = 12, 16
 	// preemptionPolicySince is the first minor release with the NonPreemptingPriority feature gate on by default.
 	preemptionPolicySince = 19
 )
 
 // admitPriority resolves a pod's PriorityClass name to its priority and preemption policy (priority/admission.go).
-func (q *request) priority(pod *corev1.Pod) error {
+func (q *request) admitPriority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
 	name, minor := pod.Spec.PriorityClassName, q.server.release.Minor
-	if systemClassesSince <= minor && minor <= systemClassesUntil && q.Namespace != metav1.NamespaceSystem &&
+	if systemClassLimitFirstMinor <= minor && minor <= systemClassLimitLastMinor && q.Namespace != metav1.NamespaceSystem &&
 		(name == systemNodeCritical || name == systemClusterCritical) {
 		return q.forbidden("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
@@ -278,12 +278,12 @@ func (q *request) priority(pod *corev1.Pod) error {
 }
 
 func (q *request) forbidden(why string, args ...any) error {
-	return apierrors.NewForbidden(q.Resource.GroupResource(), q.subject(), fmt.Errorf(why, args...))
+	return apierrors.NewForbidden(q.Resource.GroupResource(), q.objectName(), fmt.Errorf(why, args...))
 }
 
 // objectName returns the name to use for the request's object in admission errors. A generated name is not yet known,
 // so its prefix is used (apiserver pkg/admission/errors.go extractResourceName).
-func (q *request) subject() string {
+func (q *request) objectName() string {
 	if q.Name != "" { // checked first because a patch request has no Object
 		return q.Name
 	}
@@ -292,7 +292,7 @@ func (q *request) subject() string {
 
 // checkSingleDefaultClass rejects a second PriorityClass with globalDefault set (priority/admission.go
 // validatePriorityClass).
-func (q *request) onlyDefault(class *schedulingv1.PriorityClass) error {
+func (q *request) checkSingleDefaultClass(class *schedulingv1.PriorityClass) error {
 	if !class.GlobalDefault {
 		return nil
 	}
@@ -308,7 +308,7 @@ func (q *request) onlyDefault(class *schedulingv1.PriorityClass) error {
 func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error) {
 	var found *schedulingv1.PriorityClass
 	if c := q.server.registryOf(api.PriorityClasses).cache; c != nil {
-		c.inOrder().Scan(func(key string) bool {
+		c.orderedKeys().Scan(func(key string) bool {
 			class := c.object(c.get(key)).(*schedulingv1.PriorityClass)
 			if name != "" && class.Name == name ||
 				name == "" && class.GlobalDefault && (found == nil || class.Value < found.Value) {
@@ -323,7 +323,7 @@ func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error
 				return class, nil
 			}
 		}
-		return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.subject(),
+		return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.objectName(),
 			fmt.Errorf("no PriorityClass with name %s was found", name))
 	}
 	return found, nil
@@ -337,7 +337,7 @@ func (q *request) defaultStorageClass() (name *string) {
 		return nil
 	}
 	var newest *storagev1.StorageClass
-	c.inOrder().Scan(func(key string) bool {
+	c.orderedKeys().Scan(func(key string) bool {
 		class := c.object(c.get(key)).(*storagev1.StorageClass)
 		if api.IsDefaultClass(class) && (newest == nil ||
 			newest.CreationTimestamp.Before(&class.CreationTimestamp)) {
@@ -380,13 +380,13 @@ func taintNotReady(node *corev1.Node) {
 
 // podTopologyLabelsMinor is the first minor release with PodTopologyLabelsAdmission on by default (pkg/features: alpha
 // in v1.33, beta in v1.35).
-const podTopologyLabels = 35
+const podTopologyLabelsMinor = 35
 
 // withTopology returns labels plus the zone and region labels of the pod's node, without modifying the input
 // (podtopologylabels/admission.go).
 func (q *request) withTopology(labels map[string]string, node string) map[string]string {
 	c := q.server.registryOf(api.Nodes).cache
-	if q.server.release.Minor < podTopologyLabels || c == nil {
+	if q.server.release.Minor < podTopologyLabelsMinor || c == nil {
 		return labels
 	}
 	v := c.find("", node)

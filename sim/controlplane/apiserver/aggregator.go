@@ -22,7 +22,7 @@ import (
 // aggregated groups, the APIServices of built-in groups, and watching the Available condition.
 
 // proxyMetrics forwards a metrics API request to the metrics server.
-func (s *Server) passOnMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
+func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
 	unavailable := &api.Response{Status: 503, Body: "service unavailable\n"}
 	service, err := s.lookup(p, api.APIServices, "", metrics.APIService)
 	if err == nil && service == nil {
@@ -71,7 +71,7 @@ func (s *Server) backendOf(p *sim.Proc, apiService *unstructured.Unstructured) (
 		if int64(served.Port) != port {
 			continue
 		}
-		if address, err := s.endpointOf(service.(*corev1.Service), served.Name); err == nil {
+		if address, err := s.pickEndpoint(service.(*corev1.Service), served.Name); err == nil {
 			return address, "Passed", "all checks passed"
 		}
 		return "", "MissingEndpoints", fmt.Sprintf("endpoints for %s have no addresses with port name %q", where, served.Name)

@@ -37,104 +37,104 @@ type ownership struct {
 
 // ownershipOf starts tracking field ownership for a write. existing is the stored object, or nil for a create.
 func (q *request) ownershipOf(existing api.Object) *ownership {
-	tracked := q.applies() || existing != nil && len(existing.GetManagedFields()) > 0
+	tracked := q.isApply() || existing != nil && len(existing.GetManagedFields()) > 0
 	if !tracked {
-		if q.server.release.Minor < managedSince || !q.Managed && !q.noted() {
+		if q.server.release.Minor < managedSince || !q.ManagedFields && !q.needsWriteRecord() {
 			return nil
 		}
-		tracked = q.Managed || bytes.Contains(q.Patch, []byte("managedFields")) ||
+		tracked = q.ManagedFields || bytes.Contains(q.Patch, []byte("managedFields")) ||
 			q.Object != nil && q.Object.GetManagedFields() != nil
 	}
 	o := &ownership{tracked: tracked, Write: managed.Write{Resource: q.Resource, View: q.View,
-		Subresource: q.Subresource, Manager: q.manager(), Time: q.server.now(), Old: existing}}
+		Subresource: q.Subresource, Manager: q.fieldManagerName(), Time: q.server.now(), Old: existing}}
 	if tracked && existing != nil {
-		o.before = q.withOwners(existing).GetManagedFields()
+		o.before = q.withManagedFields(existing).GetManagedFields()
 	}
 	return o
 }
 
 // needsWriteRecord reports whether the write is one of the few whose field manager cannot be inferred from the object
 // later.
-func (q *request) noted() bool {
+func (q *request) needsWriteRecord() bool {
 	by := q.component()
 	return by == "kubectl" || by == "curl" || q.FieldManager != "" || q.Subresource == "scale"
 }
 
-func (q *request) applies() bool { return q.PatchType == types.ApplyYAMLPatchType }
+func (q *request) isApply() bool { return q.PatchType == types.ApplyYAMLPatchType }
 
 // fieldManagerName returns the client's manager name for managedFields.
-func (q *request) manager() string {
+func (q *request) fieldManagerName() string {
 	const longest = 128 // FieldManagerMaxLength in apimachinery pkg/apis/meta/v1/validation
 	name := cmp.Or(q.FieldManager, q.component())
 	return name[:min(len(name), longest)]
 }
 
 // withManagedFields returns a stored object with its managedFields filled in.
-func (q *request) withOwners(obj api.Object) api.Object {
+func (q *request) withManagedFields(obj api.Object) api.Object {
 	if q.server.release.Minor < managedSince || len(obj.GetManagedFields()) > 0 {
 		return obj
 	}
 	shown := api.Copy(obj)
-	shown.SetManagedFields(q.server.family.owners.Of(q.Resource, obj))
+	shown.SetManagedFields(q.server.shared.owners.EntriesOf(q.Resource, obj))
 	return shown
 }
 
 // addManagedFields fills in the managedFields of the objects in a response.
-func (q *request) showOwners(resp *api.Response) {
+func (q *request) addManagedFields(resp *api.Response) {
 	if q.Verb == api.Delete || q.Verb == api.DeleteCollection {
 		return // the write history of deleted objects has already been discarded
 	}
 	if resp.Object != nil && resp.Object.GetUID() != "" && (q.Subresource == "" || q.Subresource == "status") {
-		resp.Object = q.withOwners(resp.Object)
+		resp.Object = q.withManagedFields(resp.Object)
 	}
 	resp.Items = slices.Clone(resp.Items)
 	for i, obj := range resp.Items {
-		resp.Items[i] = q.withOwners(obj)
+		resp.Items[i] = q.withManagedFields(obj)
 	}
 }
 
 // desiredWithOwnership returns the state that the client requests for an object, or for its Scale if scale is not nil,
 // and updates field ownership accordingly.
-func (q *request) wantedBy(o *ownership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
+func (q *request) desiredWithOwnership(o *ownership, existing api.Object, scale *autoscalingv1.Scale) (api.Object, error) {
 	seen := existing
 	if scale != nil {
 		seen = scale
 	}
 	if o == nil {
-		return q.wanted(seen)
+		return q.desiredObject(seen)
 	}
 	o.Scale = scale
-	if q.applies() {
-		return q.applied(o)
+	if q.isApply() {
+		return q.applyResult(o)
 	}
 	if o.tracked && scale == nil && q.Verb == api.Patch {
 		seen = api.Copy(existing)
 		seen.SetManagedFields(o.before)
 	}
-	next, err := q.wanted(seen)
+	next, err := q.desiredObject(seen)
 	if err != nil {
 		return nil, err
 	}
-	return q.own(o, next), nil
+	return q.updateOwnership(o, next), nil
 }
 
 // updateOwnership computes field ownership for a write other than an apply and returns the object to continue with. A
 // tracked object has its new managedFields set.
-func (q *request) own(o *ownership, wanted api.Object) api.Object {
+func (q *request) updateOwnership(o *ownership, wanted api.Object) api.Object {
 	copied := wanted.DeepCopyObject().(api.Object) // copy the object because admission mutates it
 	if !o.tracked {
 		o.New = copied
 		return wanted
 	}
 	o.New = wanted
-	o.after = q.server.family.owners.Update(&o.Write, o.before)
+	o.after = q.server.shared.owners.Update(&o.Write, o.before)
 	copied.SetManagedFields(o.after)
 	return copied
 }
 
 // finalize sets the managedFields of the object about to be stored. A write that would change only their timestamps
 // becomes a no-op (apiserver pkg/endpoints/handlers/fieldmanager/equality.go).
-func (o *ownership) settle(next api.Object) {
+func (o *ownership) finalize(next api.Object) {
 	if o == nil || !o.tracked {
 		return
 	}
@@ -160,13 +160,13 @@ func sameFields(a, b *metav1.FieldsV1) bool {
 }
 
 // recordOwnership saves the ownership information that a stored object does not carry itself.
-func (q *request) remember(o *ownership, stored api.Object) {
-	switch owners := q.server.family.owners; {
-	case o == nil || q.DryRun || o.Old != nil && deletable(o.Old, stored):
+func (q *request) recordOwnership(o *ownership, stored api.Object) {
+	switch owners := q.server.shared.owners; {
+	case o == nil || q.DryRun || o.Old != nil && shouldDeleteDuringUpdate(o.Old, stored):
 	case o.tracked && len(o.after) == 0:
 		owners.Clear(stored)
 	case !o.tracked && (o.Old == nil || o.Old.GetResourceVersion() != stored.GetResourceVersion()):
-		owners.Note(&o.Write, stored)
+		owners.Record(&o.Write, stored)
 	}
 }
 
@@ -185,7 +185,7 @@ func (q *request) applyPatch(p *sim.Proc) (*api.Response, error) {
 
 func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
 	o := q.ownershipOf(nil)
-	obj, err := q.applied(o)
+	obj, err := q.applyResult(o)
 	if err != nil {
 		return nil, err
 	}
@@ -197,24 +197,24 @@ func (q *request) createApplied(p *sim.Proc) (*api.Response, error) {
 	create.Verb = api.Create
 	create.Object = obj
 	create.Patch = nil
-	if who, held := subjectOf(&create); held && q.server.roles {
-		if allowed, err := q.server.may(p, who, actionOf(&create)); !allowed {
-			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, actionOf(&create).refusal(who.name, err))
+	if who, held := subjectOf(&create); held && q.server.rbacEnabled {
+		if allowed, err := q.server.isAllowed(p, who, actionOf(&create)); !allowed {
+			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, actionOf(&create).forbiddenError(who.name, err))
 		}
 	}
 	q.Request = &create
 	defer func() { q.Request = patch }()
-	return q.createAs(p, o, obj)
+	return q.createWithOwnership(p, o, obj)
 }
 
 // applyResult returns the object or Scale that results from the request's apply patch.
-func (q *request) applied(o *ownership) (api.Object, error) {
+func (q *request) applyResult(o *ownership) (api.Object, error) {
 	patch := &unstructured.Unstructured{Object: map[string]any{}}
 	if err := yaml.Unmarshal(q.Patch, &patch.Object); err != nil {
 		return nil, apierrors.NewBadRequest("error decoding YAML: " + err.Error())
 	}
 	o.New = patch
-	next, err := q.server.family.owners.Apply(&o.Write, o.before, q.Force)
+	next, err := q.server.shared.owners.Apply(&o.Write, o.before, q.Force)
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -225,11 +225,11 @@ func (q *request) applied(o *ownership) (api.Object, error) {
 				return nil, apierrors.NewBadRequest("error strict decoding YAML: " + err.Error())
 			}
 			for _, line := range strings.Split(err.Error(), "\n")[1:] { // the first line is only a header for the list of errors
-				q.warnOfFields(errors.New(strings.TrimSpace(line)))
+				q.addFieldWarnings(errors.New(strings.TrimSpace(line)))
 			}
 		}
 	}
-	return q.fromPatch(next)
+	return q.finishPatch(next)
 }
 
 // asStatus converts err to the StatusError that the client receives. A plain error becomes a 500 without a reason.

@@ -13,17 +13,17 @@ import (
 	"ksim/sim/api"
 )
 
-const configMapC = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\n"
+const configMapYAML = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: c}\n"
 
 // patchConfigMap patches the ConfigMap "c" as an external client would.
-func (b *bench) patchC(manager string, kind types.PatchType, patch string) (*api.Response, error) {
+func (b *fixture) patchConfigMap(manager string, kind types.PatchType, patch string) (*api.Response, error) {
 	return b.request(&api.Request{Verb: api.Patch, Resource: api.ConfigMaps, Namespace: "default", Name: "c",
-		Patch: []byte(patch), PatchType: kind, FieldManager: manager, FieldValidation: "Warn", Managed: true})
+		Patch: []byte(patch), PatchType: kind, FieldManager: manager, FieldValidation: "Warn", ManagedFields: true})
 }
 
-func (b *bench) patchedC(manager string, kind types.PatchType, patch string) api.Object {
+func (b *fixture) mustPatchConfigMap(manager string, kind types.PatchType, patch string) api.Object {
 	b.t.Helper()
-	resp, err := b.patchC(manager, kind, patch)
+	resp, err := b.patchConfigMap(manager, kind, patch)
 	require.NoError(b.t, err)
 	return resp.Object
 }
@@ -35,61 +35,61 @@ func managersOf(obj api.Object) (names []string) {
 	return names
 }
 
-func TestEntriesHaveVirtualTimeAndTheOldestAreMerged(t *testing.T) {
-	b := newBench(t).ready()
-	obj := b.patchedC("first", types.ApplyYAMLPatchType, configMapC+"data: {a: b}")
+func TestManagedFieldsUseVirtualTimeAndMergeOldest(t *testing.T) {
+	b := newFixture(t).waitReady()
+	obj := b.mustPatchConfigMap("first", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	created := obj.GetCreationTimestamp()
 	assert.True(t, created.Equal(obj.GetManagedFields()[0].Time))
 	b.run(time.Second)
-	again := b.patchedC("first", types.ApplyYAMLPatchType, configMapC+"data: {a: b}")
+	again := b.mustPatchConfigMap("first", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	assert.Equal(t, obj.GetResourceVersion(), again.GetResourceVersion())
 
-	b.patchedC("first", types.JSONPatchType, `[{"op":"add","path":"/metadata/managedFields/-","value":{"manager":"late",`+
+	b.mustPatchConfigMap("first", types.JSONPatchType, `[{"op":"add","path":"/metadata/managedFields/-","value":{"manager":"late",`+
 		`"operation":"Update","apiVersion":"v1","time":"2999-01-01T00:00:00Z","fieldsType":"FieldsV1",`+
 		`"fieldsV1":{"f:data":{"f:a":{}}}}}]`)
 	for _, name := range "zyxwvutsrq" {
 		b.run(time.Second)
-		obj = b.patchedC(string(name), types.MergePatchType, fmt.Sprintf(`{"data":{"%c":""}}`, name))
+		obj = b.mustPatchConfigMap(string(name), types.MergePatchType, fmt.Sprintf(`{"data":{"%c":""}}`, name))
 	}
 	assert.Equal(t, []string{"first", "ancient-changes", "x", "w", "v", "u", "t", "s", "r", "q", "late"}, managersOf(obj))
 }
 
 func TestObjectIsTrackedOnlyOnceARealClientChangesIt(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	c := newConfigMap("c")
 	c.Data = map[string]string{"a": "1"}
 	made, err := b.request(&api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default", Object: c,
 		FieldManager: "maker"})
 	require.NoError(t, err)
 	assert.Empty(t, managersOf(made.Object))
-	same := b.patchedC("idle", types.MergePatchType, `{"data":{"a":"1"}}`)
+	same := b.mustPatchConfigMap("idle", types.MergePatchType, `{"data":{"a":"1"}}`)
 	assert.Equal(t, []string{"maker"}, managersOf(same))
 	assert.Equal(t, made.Object.GetResourceVersion(), same.GetResourceVersion())
 
-	b.patchedC("other", types.MergePatchType, `{"data":{"b":"2"}}`)
+	b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"2"}}`)
 	stored, err := b.get(api.ConfigMaps, "c")
 	require.NoError(t, err)
 	assert.Equal(t, []string{"maker", "other"}, managersOf(stored.Object))
 
-	b.patchedC("other", types.MergePatchType, `{"metadata":{"managedFields":[{}]}}`)
-	assert.Empty(t, managersOf(b.patchedC("other", types.MergePatchType, `{"data":{"b":"3"}}`)))
-	_, err = b.patchC("other", types.ApplyYAMLPatchType, configMapC+"data: {a: b}")
+	b.mustPatchConfigMap("other", types.MergePatchType, `{"metadata":{"managedFields":[{}]}}`)
+	assert.Empty(t, managersOf(b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"3"}}`)))
+	_, err = b.patchConfigMap("other", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	assert.EqualError(t, err, `Apply failed with 1 conflict: conflict with "before-first-apply" using v1: .data.a`)
 }
 
 // The expected errors are those of kube-apiserver v1.34.
-func TestWrongPatchesAreRefusedAsByARealServer(t *testing.T) {
-	b := newBench(t).ready()
-	b.patchedC("m", types.ApplyYAMLPatchType, configMapC+"data: {a: b}")
+func TestInvalidPatchErrorsMatchRealServer(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.mustPatchConfigMap("m", types.ApplyYAMLPatchType, configMapYAML+"data: {a: b}")
 	for _, c := range []struct {
 		kind    types.PatchType
 		patch   string
 		code    int32
 		message string
 	}{
-		{types.ApplyYAMLPatchType, configMapC + "p: 1\nq: 1\nr: 1\ns: 1\nb: 1\nt: 1", 500,
+		{types.ApplyYAMLPatchType, configMapYAML + "p: 1\nq: 1\nr: 1\ns: 1\nb: 1\nt: 1", 500,
 			".b: field not declared in schema"},
-		{types.ApplyYAMLPatchType, configMapC + "data: {a: 1}", 500,
+		{types.ApplyYAMLPatchType, configMapYAML + "data: {a: 1}", 500,
 			".data.a: expected string, got &value.valueUnstructured{Value:1}"},
 		{types.ApplyYAMLPatchType, "data: {}", 400, "invalid object type: /, Kind="},
 		{types.MergePatchType, `{"metadata":{"uid":"1"}}`, 422, `metadata.uid: Invalid value: "1": field is immutable`},
@@ -99,13 +99,13 @@ func TestWrongPatchesAreRefusedAsByARealServer(t *testing.T) {
 		{types.StrategicMergePatchType, `{"data":{"$patch":"x"}}`, 500, "unknown patch type: x"},
 		{types.StrategicMergePatchType, `{"data":{"$retainKeys":["a"],"b":""}}`, 400, "invalid patch format of retainKeys"},
 	} {
-		_, err := b.patchC("m", c.kind, c.patch)
+		_, err := b.patchConfigMap("m", c.kind, c.patch)
 		require.ErrorContains(t, err, c.message, c.patch)
 		assert.Equal(t, c.code, err.(*apierrors.StatusError).ErrStatus.Code, c.patch)
 	}
-	resp, err := b.patchC("m", types.MergePatchType, `{"Data":{}}`)
+	resp, err := b.patchConfigMap("m", types.MergePatchType, `{"Data":{}}`)
 	require.NoError(t, err)
 	assert.Equal(t, []string{`unknown field "Data"`}, resp.Warnings)
-	_, err = b.patchC("", types.ApplyYAMLPatchType, configMapC)
+	_, err = b.patchConfigMap("", types.ApplyYAMLPatchType, configMapYAML)
 	assert.ErrorContains(t, err, "fieldManager: Required value: is required for apply patch")
 }

@@ -20,20 +20,20 @@ import (
 // BenchmarkLeaseRenewal measures one kubelet heartbeat: request, admission, storage, watch cache and response. It uses
 // a fake etcd, so it measures only the API server.
 func BenchmarkLeaseRenewal(b *testing.B) {
-	bench := newBench(b).ready()
+	bench := newFixture(b).waitReady()
 	renewLeases(b, bench)
 }
 
 // BenchmarkLeaseRenewalThroughRaft is like BenchmarkLeaseRenewal, but uses a full simulated etcd member.
 func BenchmarkLeaseRenewalThroughRaft(b *testing.B) {
-	pl := newPlane(b, 1)
+	pl := newHAFixture(b, 1)
 	pl.startServer(1)
 	pl.run(8 * time.Second)
 	pl.client = pl.clientOf("cp-1")
-	renewLeases(b, pl.bench)
+	renewLeases(b, pl.fixture)
 }
 
-func renewLeases(b *testing.B, bench *bench) {
+func renewLeases(b *testing.B, bench *fixture) {
 	resp, err := bench.create(&coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: "worker-1", Namespace: corev1.NamespaceNodeLease},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: ptr.To("worker-1"), LeaseDurationSeconds: ptr.To[int32](40),
@@ -64,14 +64,14 @@ func renewLeases(b *testing.B, bench *bench) {
 
 // BenchmarkPodEventAmong5000Kubelets measures one pod update while 5000 kubelets each watch their own node's pods.
 func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
-	bench := newBench(b).ready()
+	bench := newFixture(b).waitReady()
 	for i := range 5000 {
 		kubelet := controlplane.NewClient(bench.user, controlplane.ClientConfig{Server: "https://cp-1:6443"})
 		kubelet.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0",
 			FieldSelector: fields.ParseSelectorOrDie(fmt.Sprintf("spec.nodeName=worker-%d", i))},
 			func(api.WatchEvent) {}, func(error) {})
 	}
-	bench.boundPod("web-1", "worker-7")
+	bench.createBoundPod("web-1", "worker-7")
 	resp, err := bench.get(api.Pods, "web-1")
 	require.NoError(b, err)
 	b.ReportAllocs()
@@ -96,8 +96,8 @@ func BenchmarkPodEventAmong5000Kubelets(b *testing.B) {
 
 // BenchmarkStatusPatch measures a kubelet's strategic merge patch of a pod's status.
 func BenchmarkStatusPatch(b *testing.B) {
-	bench := newBench(b).ready()
-	bench.boundPod("web-1", "worker-1")
+	bench := newFixture(b).waitReady()
+	bench.createBoundPod("web-1", "worker-1")
 	b.ReportAllocs()
 	b.ResetTimer()
 	done := false

@@ -43,8 +43,8 @@ const (
 
 func targetPort(port int) intstr.IntOrString { return intstr.FromInt32(int32(port)) }
 
-func (s *Server) firstAddress() (string, error) {
-	prefix, err := netip.ParsePrefix(firstOf(s.options.serviceCIDR))
+func (s *Server) kubernetesServiceIP() (string, error) {
+	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	if err != nil {
 		return "", err
 	}
@@ -73,9 +73,9 @@ func systemPriorityClasses() []*schedulingv1.PriorityClass {
 // bootstrap creates the system namespaces, PriorityClasses and RBAC objects, retrying until each one exists.
 func (s *Server) bootstrap(p *sim.Proc) {
 	for _, ns := range s.systemNamespaces() {
-		s.ensure(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+		s.ensureExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 	}
-	s.ensure(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
+	s.ensureExists(p, api.ConfigMaps, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "extension-apiserver-authentication",
 		Namespace: metav1.NamespaceSystem}, Data: map[string]string{
 		"requestheader-allowed-names":        `["front-proxy-client"]`,
 		"requestheader-extra-headers-prefix": `["X-Remote-Extra-"]`,
@@ -84,13 +84,13 @@ func (s *Server) bootstrap(p *sim.Proc) {
 	}})
 	if s.release.Minor >= 11 { // scheduling.k8s.io is enabled by default in every release that ksim supports
 		for _, class := range systemPriorityClasses() {
-			s.ensure(p, api.PriorityClasses, class)
+			s.ensureExists(p, api.PriorityClasses, class)
 		}
 	}
-	if s.roles {
+	if s.rbacEnabled {
 		s.ensureRoles(p)
 	}
-	s.rolesMade = true
+	s.rbacBootstrapped = true
 	s.doneHooks[hookPriorityClasses] = true
 }
 
@@ -114,7 +114,7 @@ func (s *Server) ensureRoles(p *sim.Proc) {
 		}
 		for _, o := range set[r] {
 			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil { // checking the cache directly avoids decoding the object
-				s.ensure(p, r, o)
+				s.ensureExists(p, r, o)
 			}
 		}
 	}
@@ -127,8 +127,8 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
 		made := o.DeepCopyObject().(api.Object)
-		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, Valid: true,
-			Taken: s.family.reservedUIDs}
+		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Stream: random, SkipValidation: true,
+			ReservedUIDs: s.shared.reservedUIDs}
 		if err := api.BeforeCreate(r, made, how); err != nil {
 			return false
 		}
@@ -139,14 +139,14 @@ func (s *Server) createAll(p *sim.Proc, r *api.Resource, objects []api.Object) b
 		key := r.AppendKey(nil, made.GetNamespace(), made.GetName())
 		txn.Compare = append(txn.Compare, raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key})
 		txn.Success = append(txn.Success, raft.RequestOp{Put: &raft.PutRequest{Key: key, Value: value,
-			Unstored: int64(s.family.managed.Of(made, value, componentName))}})
+			Unstored: int64(s.shared.managedSizes.Estimate(made, value, componentName))}})
 	}
 	resp, err := s.registryOf(r).client.Txn(p, txn, mutatingTimeout)
 	return err == nil && resp.Succeeded
 }
 
 // ensureExists creates an object if it does not exist, retrying until it succeeds.
-func (s *Server) ensure(p *sim.Proc, r *api.Resource, obj api.Object) {
+func (s *Server) ensureExists(p *sim.Proc, r *api.Resource, obj api.Object) {
 	for {
 		is, err := s.lookup(p, r, obj.GetNamespace(), obj.GetName())
 		if err == nil && is != nil {
@@ -154,7 +154,7 @@ func (s *Server) ensure(p *sim.Proc, r *api.Resource, obj api.Object) {
 		}
 		if err == nil {
 			body := obj.DeepCopyObject().(api.Object)
-			_, err = s.internal(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
+			_, err = s.loopback(p, &api.Request{Verb: api.Create, Resource: r, Namespace: obj.GetNamespace(), Object: body})
 		}
 		if err == nil || apierrors.IsAlreadyExists(err) {
 			return
@@ -164,20 +164,20 @@ func (s *Server) ensure(p *sim.Proc, r *api.Resource, obj api.Object) {
 }
 
 // runNamespaceController periodically recreates any deleted system namespace.
-func (s *Server) keepNamespaces(p *sim.Proc) {
+func (s *Server) runNamespaceController(p *sim.Proc) {
 	for {
 		p.Sleep(namespacesPeriod)
 		if c := s.registryOf(api.Namespaces).cache; c != nil && !c.ready {
 			continue
 		}
 		for _, ns := range s.systemNamespaces() {
-			s.ensure(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
+			s.ensureExists(p, api.Namespaces, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})
 		}
 	}
 }
 
 // runIdentityLease periodically renews the Lease that identifies this API server to its peers.
-func (s *Server) keepIdentity(p *sim.Proc) {
+func (s *Server) runIdentityLease(p *sim.Proc) {
 	if s.release.Minor < identitySince {
 		return
 	}
@@ -208,7 +208,7 @@ func (s *Server) renewIdentity(p *sim.Proc, name, holder string) {
 			Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: ptr.To[int32](identitySeconds),
 				RenewTime: &now}}
 	}
-	_, _ = s.internal(p, r) // a failed renewal is retried in the next interval
+	_, _ = s.loopback(p, r) // a failed renewal is retried in the next interval
 }
 
 // holderChanged reports whether an update changes a Lease's holder.

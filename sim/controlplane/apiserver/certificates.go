@@ -11,16 +11,16 @@ import (
 // conditions.
 
 // setRequester overwrites the requester fields of a CSR with the authenticated user.
-func (q *request) signRequester(r *certificatesv1.CertificateSigningRequest) {
+func (q *request) setRequester(r *certificatesv1.CertificateSigningRequest) {
 	who := userOf(q.Request, q.server.release)
 	r.Spec.Username = who.Username
 	r.Spec.UID = who.UID
 	r.Spec.Groups = who.Groups
-	r.Spec.Extra = extraAs[certificatesv1.ExtraValue](who.Extra)
+	r.Spec.Extra = convertExtra[certificatesv1.ExtraValue](who.Extra)
 }
 
 // defaultCSRConditionTimes fills in missing timestamps in a CSR's conditions.
-func (q *request) timeConditions(obj, old api.Object) {
+func (q *request) defaultCSRConditionTimes(obj, old api.Object) {
 	r, ok := obj.(*certificatesv1.CertificateSigningRequest)
 	if !ok {
 		return

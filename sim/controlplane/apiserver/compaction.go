@@ -14,7 +14,7 @@ const compactKey = "compact_rev_key"
 // runCompactor compacts etcd's history once per --etcd-compaction-interval. The API server that wins the
 // compare-and-swap compacts to the revision it saw one interval earlier. A failed round is retried at the next
 // interval. The cost of physical compaction is not modeled.
-func (s *Server) compact(p *sim.Proc) {
+func (s *Server) runCompactor(p *sim.Proc) {
 	if s.options.compactionInterval == 0 {
 		return
 	}

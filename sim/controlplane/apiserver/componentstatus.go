@@ -21,12 +21,12 @@ import (
 // etcd servers. Leaves out: the plain HTTP ports that were probed up to v1.19.
 
 const (
-	componentProbeLimit = 20 * time.Second // probeTimeOut in upstream's validator.go
+	componentProbeTimeout = 20 * time.Second // probeTimeOut in upstream's validator.go
 	// etcdProberMinor is the first minor release that reports a healthy etcd as plain "ok" (storage_core.go, v1.28).
-	etcdServerProber = 28
+	etcdProberMinor = 28
 )
 
-func (s *Server) answerComponentStatuses(p *sim.Proc, call *hardware.Call, r *api.Request) {
+func (s *Server) serveComponentStatuses(p *sim.Proc, call *hardware.Call, r *api.Request) {
 	if r.Verb != api.Get && r.Verb != api.List {
 		call.Fail(apierrors.NewMethodNotSupported(r.Resource.GroupResource(), string(r.Verb)))
 		return
@@ -47,7 +47,7 @@ func (s *Server) answerComponentStatuses(p *sim.Proc, call *hardware.Call, r *ap
 		}
 		resp.Object, resp.Items = resp.Items[0], nil
 	}
-	if deprecated := warnings.OfVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
+	if deprecated := warnings.ForVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
 		resp.Warnings = []string{deprecated}
 	}
 	s.addTable(r, resp)
@@ -64,10 +64,10 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 			Conditions: []corev1.ComponentCondition{{Type: corev1.ComponentHealthy, Status: status, Message: message,
 				Error: problem}}})
 	}
-	local := hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: componentProbeLimit})
+	local := hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: componentProbeTimeout})
 	for _, c := range [...]struct{ name, address string }{
 		{"controller-manager", "127.0.0.1:10257"}, {"scheduler", "127.0.0.1:10259"}} {
-		answer, err := local.Do(p, c.address, &api.Request{Verb: api.Get, Path: "/healthz"}, componentProbeLimit)
+		answer, err := local.Do(p, c.address, &api.Request{Verb: api.Get, Path: "/healthz"}, componentProbeTimeout)
 		if err != nil {
 			add(c.name, false, fmt.Sprintf("Get \"https://%s/healthz\": %v", c.address, err), "")
 			continue
@@ -76,12 +76,12 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 		add(c.name, resp.Status < 400, resp.Body, "")
 	}
 	healthy := "ok"
-	if s.release.Minor < etcdServerProber {
+	if s.release.Minor < etcdProberMinor {
 		healthy = `{"health":"true"}`
 	}
 	for i, endpoint := range s.options.etcdServers {
 		client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: []string{endpoint}})
-		if _, err := client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, componentProbeLimit); err != nil {
+		if _, err := client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, componentProbeTimeout); err != nil {
 			add(fmt.Sprintf("etcd-%d", i), false, "", err.Error())
 		} else {
 			add(fmt.Sprintf("etcd-%d", i), true, healthy, "")

@@ -24,12 +24,12 @@ const kubeletDialTimeout = 30 * time.Second
 
 // isConnectSubresource reports whether a pod subresource opens a stream into the pod. Such requests are authorized with
 // the create verb.
-func connects(subresource string) bool {
+func isConnectSubresource(subresource string) bool {
 	return subresource == "exec" || subresource == "attach" || subresource == "portforward"
 }
 
 // proxyToKubelet forwards a log, exec, attach or portforward request to the kubelet on the pod's node.
-func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
+func (q *request) proxyToKubelet(p *sim.Proc) (*api.Response, error) {
 	obj, err := q.getObject(p)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 	default:
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("pod %s does not have a host assigned", pod.Name))
 	}
-	address, err := q.kubeletOf(pod.Spec.NodeName, p)
+	address, err := q.kubeletAddress(pod.Spec.NodeName, p)
 	if err != nil {
 		return nil, err
 	}
@@ -61,13 +61,13 @@ func (q *request) passOn(p *sim.Proc) (*api.Response, error) {
 		s.kubelets = hardware.NewTransport(s.process, hardware.TransportConfig{DialTimeout: kubeletDialTimeout,
 			ReadIdle: 30 * time.Second, PingTimeout: 15 * time.Second})
 	}
-	answer, err := q.askKubelet(p, address, path)
-	if err != nil && q.Streams && connects(q.Subresource) {
-		return nil, unreachable(fmt.Sprintf("error dialing backend: %v", err))
+	answer, err := q.callKubelet(p, address, path)
+	if err != nil && q.Streams && isConnectSubresource(q.Subresource) {
+		return nil, proxyError(fmt.Sprintf("error dialing backend: %v", err))
 	}
 	if err != nil {
 		plain, _, _ := strings.Cut(path, "?")
-		return nil, unreachable(fmt.Sprintf("Get \"https://%s%s\": %v", address, plain, err))
+		return nil, proxyError(fmt.Sprintf("Get \"https://%s%s\": %v", address, plain, err))
 	}
 	resp := answer.(*api.Response)
 	if resp.Status >= 400 {
@@ -106,7 +106,7 @@ func (q *request) containerOf(pod *corev1.Pod, name string) (string, error) {
 
 // callKubelet sends a request to a kubelet and returns its response, relaying stream messages in both directions until
 // then. --request-timeout applies to neither streams nor exec (upstream's BasicLongRunningRequestCheck).
-func (q *request) askKubelet(p *sim.Proc, address, path string) (any, error) {
+func (q *request) callKubelet(p *sim.Proc, address, path string) (any, error) {
 	ask := &api.Request{Verb: api.Get, Path: path, User: "kube-apiserver-kubelet-client", Streams: q.Streams}
 	switch {
 	case q.Streams:
@@ -118,31 +118,31 @@ func (q *request) askKubelet(p *sim.Proc, address, path string) (any, error) {
 	if q.call.Done() {
 		return nil, sim.ErrCanceled
 	}
-	r, exchange := &relay{q.call, sim.NewFuture[any]()}, &hardware.Exchange{}
+	r, exchange := &streamRelay{q.call, sim.NewFuture[any]()}, &hardware.Exchange{}
 	q.server.kubelets.Begin(exchange, address, ask, r)
 	q.call.OnMessage(exchange.Send)
 	q.call.OnCancel(func() {
 		exchange.Cancel()
 		r.Ended(nil, sim.ErrCanceled)
 	})
-	return r.answer.Await(p, sim.Forever)
+	return r.result.Await(p, sim.Forever)
 }
 
 // streamRelay forwards a kubelet's stream messages to a client.
-type relay struct {
+type streamRelay struct {
 	client *hardware.Call
-	answer *sim.Future[any]
+	result *sim.Future[any]
 }
 
-// Message implements hardware.Caller.
-func (r *relay) Message(msg any) { r.client.Send(msg) }
+// Message implements hardware.ResponseHandler.
+func (r *streamRelay) Message(msg any) { r.client.Send(msg) }
 
-// Ended implements hardware.Caller.
-func (r *relay) Ended(answer any, err error) { r.answer.Resolve(answer, err) }
+// Ended implements hardware.ResponseHandler.
+func (r *streamRelay) Ended(answer any, err error) { r.result.Resolve(answer, err) }
 
 // kubeletAddress returns the host and port of a node's kubelet, using the node's first InternalIP (upstream's
 // GetConnectionInfo).
-func (q *request) kubeletOf(name string, p *sim.Proc) (string, error) {
+func (q *request) kubeletAddress(name string, p *sim.Proc) (string, error) {
 	nodes := q.server.newRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: name, ResourceVersion: "0"})
 	obj, err := nodes.getObject(p)
 	if err != nil {
@@ -154,10 +154,10 @@ func (q *request) kubeletOf(name string, p *sim.Proc) (string, error) {
 			return fmt.Sprintf("%s:%d", a.Address, node.Status.DaemonEndpoints.KubeletEndpoint.Port), nil
 		}
 	}
-	return "", unreachable("no preferred addresses found; known addresses: []")
+	return "", proxyError("no preferred addresses found; known addresses: []")
 }
 
 // proxyError returns a 500 status error that has only a message.
-func unreachable(message string) error {
+func proxyError(message string) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 500, Message: message}}
 }

@@ -22,7 +22,7 @@ import (
 // timeResolution is the precision of API timestamps.
 const timeResolution = time.Second
 
-func mustSpecifyVersion() field.ErrorList {
+func missingResourceVersionError() field.ErrorList {
 	return field.ErrorList{field.Invalid(field.NewPath("metadata", "resourceVersion"), 0,
 		"must be specified for an update")}
 }
@@ -38,18 +38,18 @@ func (q *request) deleteObject(p *sim.Proc) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.deleted(obj)
+	q.afterDelete(obj)
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
 // remove marks the object for deletion, or deletes it if no grace period or finalizer holds it.
 func (q *request) remove(p *sim.Proc) (api.Object, error) {
 	marked := false // this request marked the object with a zero grace period, so a second write must remove it
-	obj, err := q.update(p, "MarkedForDeletion", func(existing api.Object) (change, error) {
+	obj, err := q.guaranteedUpdate(p, "MarkedForDeletion", func(existing api.Object) (updateAction, error) {
 		if err := q.checkPreconditions(existing); err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
-		c, zero, err := q.deletion(existing)
+		c, zero, err := q.planDeletion(existing)
 		marked = zero
 		return c, err
 	})
@@ -57,11 +57,11 @@ func (q *request) remove(p *sim.Proc) (api.Object, error) {
 		return obj, err
 	}
 	version := obj.GetResourceVersion()
-	final, err := q.update(p, "Deleted", func(existing api.Object) (change, error) {
+	final, err := q.guaranteedUpdate(p, "Deleted", func(existing api.Object) (updateAction, error) {
 		if q.Preconditions != nil && q.Preconditions.ResourceVersion != nil && existing.GetResourceVersion() != version {
-			return change{}, q.conflict(optimisticLock)
+			return updateAction{}, q.conflict(optimisticLockMessage)
 		}
-		return change{object: existing, remove: true}, nil
+		return updateAction{object: existing, remove: true}, nil
 	})
 	if apierrors.IsNotFound(err) { // another client deleted the object first, which counts as success
 		return obj, nil
@@ -71,20 +71,20 @@ func (q *request) remove(p *sim.Proc) (api.Object, error) {
 
 // planDeletion returns the change that a delete request makes to an object. removeNext is true if the object is marked
 // with a zero grace period and must be removed by a second write.
-func (q *request) deletion(existing api.Object) (c change, zero bool, err error) {
+func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext bool, err error) {
 	finalizers, changed := q.finalizersFor(existing)
-	keeps := len(finalizers) > 0
+	hasFinalizers := len(finalizers) > 0
 	pod, graceful := existing.(*corev1.Pod)
 	if existing.GetDeletionTimestamp() != nil {
-		if graceful || !changed || !keeps {
-			return q.deletionAgain(existing, keeps)
+		if graceful || !changed || !hasFinalizers {
+			return q.planRepeatedDeletion(existing, hasFinalizers)
 		}
 		next := api.Copy(existing) // the latest request's propagation policy wins
 		next.SetFinalizers(finalizers)
-		return change{object: next}, false, nil
+		return updateAction{object: next}, false, nil
 	}
-	if !graceful && !keeps {
-		return change{remove: true}, false, nil
+	if !graceful && !hasFinalizers {
+		return updateAction{remove: true}, false, nil
 	}
 	next := api.Copy(existing)
 	if changed {
@@ -92,24 +92,24 @@ func (q *request) deletion(existing api.Object) (c change, zero bool, err error)
 	}
 	var grace int64
 	if graceful && !q.server.kernel.Broken("grace period") {
-		grace = podGrace(pod, q.GracePeriodSeconds)
+		grace = podGracePeriod(pod, q.GracePeriodSeconds)
 	}
 	markDeleted(next, q.server.now(), grace)
-	return change{object: next}, graceful && grace == 0 && !keeps, nil
+	return updateAction{object: next}, graceful && grace == 0 && !hasFinalizers, nil
 }
 
 // planRepeatedDeletion handles a delete of an object that is already terminating. It can only shorten the grace period.
-func (q *request) deletionAgain(existing api.Object, keeps bool) (c change, zero bool, err error) {
+func (q *request) planRepeatedDeletion(existing api.Object, hasFinalizers bool) (c updateAction, removeNext bool, err error) {
 	old := existing.GetDeletionGracePeriodSeconds()
 	_, graceful := existing.(*corev1.Pod)
 	switch {
 	case !graceful || old == nil:
-		return change{keep: keeps, remove: !keeps}, false, nil
+		return updateAction{keep: hasFinalizers, remove: !hasFinalizers}, false, nil
 	case q.GracePeriodSeconds == nil || *q.GracePeriodSeconds >= *old:
-		if *old == 0 && !keeps {
-			return change{remove: true}, false, nil
+		if *old == 0 && !hasFinalizers {
+			return updateAction{remove: true}, false, nil
 		}
-		return change{keep: true}, false, nil
+		return updateAction{keep: true}, false, nil
 	}
 	grace := max(*q.GracePeriodSeconds, 0)
 	next := api.Copy(existing)
@@ -119,12 +119,12 @@ func (q *request) deletionAgain(existing api.Object, keeps bool) (c change, zero
 	}
 	next.SetDeletionTimestamp(&at)
 	next.SetDeletionGracePeriodSeconds(&grace)
-	return change{object: next}, grace == 0 && !keeps, nil
+	return updateAction{object: next}, grace == 0 && !hasFinalizers, nil
 }
 
 // podGracePeriod returns the effective grace period in seconds: the requested one, or else the pod's own. It is 0 for
 // an unscheduled or terminal pod, which no kubelet needs to stop.
-func podGrace(pod *corev1.Pod, wanted *int64) int64 {
+func podGracePeriod(pod *corev1.Pod, wanted *int64) int64 {
 	var grace int64
 	switch {
 	case wanted != nil:
@@ -193,12 +193,12 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 		r.Verb = api.Delete
 		r.Namespace = item.GetNamespace()
 		r.Name = item.GetName()
-		err := one.askWebhooks(p)
+		err := one.callWebhooks(p)
 		if err == nil {
 			_, err = one.deleteObject(p)
 		}
 		if err != nil && !apierrors.IsNotFound(err) {
-			q.failedBy = one.failedBy
+			q.failureCause = one.failureCause
 			return nil, err
 		}
 	}
@@ -208,17 +208,17 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 // deleteNamespace marks a Namespace as Terminating. The namespace controller then empties and finalizes it
 // (pkg/registry/core/namespace/storage/storage.go Delete).
 func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
-	obj, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
+	obj, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		if err := q.checkPreconditions(existing); err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
 		ns := existing.(*corev1.Namespace)
 		finalizers, changed := q.finalizersFor(existing)
 		if ns.DeletionTimestamp != nil {
 			if len(ns.Spec.Finalizers) == 0 && len(finalizers) == 0 {
-				return change{remove: true}, nil
+				return updateAction{remove: true}, nil
 			}
-			return change{keep: true}, nil
+			return updateAction{keep: true}, nil
 		}
 		next := ns.DeepCopy()
 		now := q.server.now()
@@ -227,7 +227,7 @@ func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
 		if changed {
 			next.Finalizers = finalizers
 		}
-		return change{object: next}, nil
+		return updateAction{object: next}, nil
 	})
 	if err != nil {
 		return nil, err
@@ -241,13 +241,13 @@ func (q *request) finalizeNamespace(p *sim.Proc) (*api.Response, error) {
 	if !ok || q.Resource != api.Namespaces {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("not a Namespace object: %T", q.Object))
 	}
-	obj, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
+	obj, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		if v := body.ResourceVersion; v != "" && v != existing.GetResourceVersion() {
-			return change{}, q.conflict(optimisticLock)
+			return updateAction{}, q.conflict(optimisticLockMessage)
 		}
 		next := existing.(*corev1.Namespace).DeepCopy()
 		next.Spec.Finalizers = body.Spec.Finalizers
-		return change{object: next, remove: deletable(existing, next)}, nil
+		return updateAction{object: next, remove: shouldDeleteDuringUpdate(existing, next)}, nil
 	})
 	if err != nil {
 		return nil, err
@@ -255,7 +255,7 @@ func (q *request) finalizeNamespace(p *sim.Proc) (*api.Response, error) {
 	return &api.Response{Object: obj, Status: 200}, nil
 }
 
-func namespaceOf(obj api.Object) (*corev1.Namespace, bool) {
+func asNamespace(obj api.Object) (*corev1.Namespace, bool) {
 	ns, ok := obj.(*corev1.Namespace)
 	return ns, ok
 }

@@ -37,7 +37,7 @@ func (q *request) watchDirectly(w *watcher, from int64) {
 		d.open()
 		return
 	}
-	q.server.scope.Begin("watch", func(p *sim.Proc) {
+	q.server.scope.GoInline("watch", func(p *sim.Proc) {
 		resp, err := q.listEtcd(p, 0, false)
 		if w.closed {
 			return
@@ -46,7 +46,7 @@ func (q *request) watchDirectly(w *watcher, from int64) {
 			d.end(err)
 			return
 		}
-		q.sendItems(w, resp.Items)
+		q.sendInitialEvents(w, resp.Items)
 		d.from, _ = parseRevision(resp.ResourceVersion) // cannot fail: this server formatted the revision
 		d.open()
 	})
@@ -54,10 +54,10 @@ func (q *request) watchDirectly(w *watcher, from int64) {
 
 func (d *directWatch) open() {
 	d.cancel = d.client.Watch(&raft.WatchRequest{Key: []byte(d.prefix), RangeEnd: prefixEnd(d.prefix),
-		StartRevision: d.from + 1, PrevKv: true, ProgressNotify: d.bookmark, RequireLeader: true}, d.on)
+		StartRevision: d.from + 1, PrevKv: true, ProgressNotify: d.bookmark, RequireLeader: true}, d.onResponse)
 }
 
-func (d *directWatch) on(resp *raft.WatchResponse) {
+func (d *directWatch) onResponse(resp *raft.WatchResponse) {
 	switch {
 	case d.closed:
 	case resp.CompactRevision != 0:
@@ -68,12 +68,12 @@ func (d *directWatch) on(resp *raft.WatchResponse) {
 		d.send(d.cache.watchers.bookmark(resp.Header.Revision))
 	default:
 		for i := range resp.Events {
-			d.showEvent(&resp.Events[i])
+			d.deliverEvent(&resp.Events[i])
 		}
 	}
 }
 
-func (d *directWatch) showEvent(e *raft.Event) {
+func (d *directWatch) deliverEvent(e *raft.Event) {
 	ev := cacheEvent{revision: e.Kv.ModRevision, at: d.server.kernel.Now()}
 	var from int64
 	if e.PrevKv != nil {
@@ -83,18 +83,18 @@ func (d *directWatch) showEvent(e *raft.Event) {
 	if e.Type != raft.EventDelete {
 		ev.current, value = d.version(e.Kv), e.Kv.Value
 	}
-	ev.cause, _ = d.server.family.saw(e.Kv.Name(), value, from, ev.revision)
+	ev.cause, _ = d.server.shared.observeChange(e.Kv.Name(), value, from, ev.revision)
 	if ev.current == nil && ev.previous == nil || !d.inScope(&ev) {
 		return
 	}
 	d.server.kernel.Because(ev.cause)
-	d.show(&ev)
+	d.deliver(&ev)
 }
 
-func (d *directWatch) version(kv *raft.KeyValue) *version {
-	v := &version{kv: kv, names: namesOf(d.cache.resource, kv.Name())}
+func (d *directWatch) version(kv *raft.KeyValue) *objectVersion {
+	v := &objectVersion{kv: kv, names: namesOf(d.cache.resource, kv.Name())}
 	if d.scope.node != "" {
-		d.cache.noteNode(v, nil)
+		d.cache.setNodeName(v, nil)
 	}
 	return v
 }
@@ -117,7 +117,7 @@ func (d *directWatch) end(err error) {
 }
 
 // sendInitialEvents sends an Added event for each object that exists when a watch starts.
-func (q *request) sendItems(w *watcher, items []api.Object) {
+func (q *request) sendInitialEvents(w *watcher, items []api.Object) {
 	if q.SkipInitialEvents {
 		return
 	}

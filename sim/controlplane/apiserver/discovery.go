@@ -20,10 +20,10 @@ import (
 
 // informerSyncTimeout is how long the first client waits for a lazily started informer to sync. It is a heuristic with
 // no upstream equivalent.
-const firstList = time.Second
+const informerSyncTimeout = time.Second
 
 // discoveryState holds the data that the server needs for API discovery. Each part is created on first use.
-type catalog struct {
+type discoveryState struct {
 	builtin                  *discovery.Catalog
 	definitions, apiServices *watchCache
 }
@@ -42,7 +42,7 @@ func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func())
 			next()
 		}
 	}
-	if until := c.notReadyAt.Add(firstList); c.listed == 0 && s.kernel.Now() < until {
+	if until := c.notReadyAt.Add(informerSyncTimeout); c.listRevision == 0 && s.kernel.Now() < until {
 		c.onReady(once)
 		s.scope.At(until, "discovery", once)
 		return
@@ -54,7 +54,7 @@ func (s *Server) whenListed(informer **watchCache, r *api.Resource, next func())
 func (s *Server) discover(call *hardware.Call) {
 	s.whenListed(&s.catalog.definitions, api.CustomResourceDefinitions, func() {
 		call.Reply(&api.Response{Status: 200, Release: s.release,
-			Custom: s.customResources(), Syncing: s.catalog.definitions.listed == 0})
+			Custom: s.customResources(), Syncing: s.catalog.definitions.listRevision == 0})
 	})
 }
 
@@ -63,7 +63,7 @@ func (s *Server) customResources() []*api.Resource {
 	var all []*api.Resource
 	c := s.catalog.definitions
 	for _, key := range sortedKeys(c.objects) {
-		known := s.establishedBy(strings.TrimPrefix(key, c.resource.Prefix), c.get(key).kv)
+		known := s.parseEstablishedCRD(strings.TrimPrefix(key, c.resource.Prefix), c.get(key).kv)
 		for i := 0; known != nil && i < len(known.definition.Spec.Versions); i++ {
 			if r := known.resources[known.definition.Spec.Versions[i].Name]; r != nil {
 				all = append(all, r)
@@ -81,21 +81,21 @@ func (s *Server) serveDiscovery(call *hardware.Call, r *api.Request, t discovery
 	}
 	address := s.options.advertiseAddress + ":" + strconv.Itoa(s.options.securePort)
 	if t.Core || c.builtin.Version(t.GroupVersion) != nil {
-		call.Reply(c.builtin.Answer(t, r.Accept, address))
+		call.Reply(c.builtin.Serve(t, r.Accept, address))
 		return
 	}
 	s.whenListed(&c.definitions, api.CustomResourceDefinitions, func() {
 		s.whenListed(&c.apiServices, api.APIServices, func() {
-			s.scope.Begin("request", func(p *sim.Proc) {
-				call.Reply(c.builtin.With(s.customResources(), s.remoteServices(p)).Answer(t, r.Accept, address))
+			s.scope.GoInline("request", func(p *sim.Proc) {
+				call.Reply(c.builtin.WithExtensions(s.customResources(), s.remoteServices(p)).Serve(t, r.Accept, address))
 			})
 		})
 	})
 }
 
 // remoteServices returns the APIServices that delegate to an aggregated API server.
-func (s *Server) remoteServices(p *sim.Proc) []discovery.Service {
-	var services []discovery.Service
+func (s *Server) remoteServices(p *sim.Proc) []discovery.APIService {
+	var services []discovery.APIService
 	c := s.catalog.apiServices
 	for _, key := range sortedKeys(c.objects) {
 		v := c.get(key)
@@ -110,7 +110,7 @@ func (s *Server) remoteServices(p *sim.Proc) []discovery.Service {
 		spec, _ := u.Object["spec"].(map[string]any)
 		groupPriority, _ := spec["groupPriorityMinimum"].(int64)
 		priority, _ := spec["versionPriority"].(int64)
-		service := discovery.Service{GroupPriority: int(groupPriority), Priority: int(priority), Available: address != ""}
+		service := discovery.APIService{GroupPriority: int(groupPriority), Priority: int(priority), Available: address != ""}
 		service.Group, _ = spec["group"].(string)
 		service.Version, _ = spec["version"].(string)
 		services = append(services, service)

@@ -21,18 +21,18 @@ import (
 // its own etcd key with a TTL, and the Service's endpoints are built from the existing keys.
 
 const (
-	masterLeases     = "/registry/masterleases/"
-	peerLeases       = "/registry/peerserverleases/"
-	endpointInterval = 10 * time.Second // DefaultEndpointReconcilerInterval in pkg/controlplane/apiserver/config.go
-	endpointTTL      = 15 * time.Second // upstream's DefaultEndpointReconcilerTTL
-	serviceName      = "kubernetes"
+	masterLeasePrefix = "/registry/masterleases/"
+	peerLeasePrefix   = "/registry/peerserverleases/"
+	endpointInterval  = 10 * time.Second // DefaultEndpointReconcilerInterval in pkg/controlplane/apiserver/config.go
+	endpointTTL       = 15 * time.Second // upstream's DefaultEndpointReconcilerTTL
+	serviceName       = "kubernetes"
 )
 
 type endpointReconciler struct {
 	server  *Server
 	stopped bool
 	busy    bool // a reconciliation is in progress; shutdown waits for it
-	free    sim.Signal
+	idle    sim.Signal
 }
 
 // run waits until the server is ready and then reconciles the endpoints once per endpointInterval.
@@ -42,38 +42,38 @@ func (e *endpointReconciler) run(p *sim.Proc) {
 		return
 	}
 	for s.health(p, healthQuery{endpoint: "readyz"}).Status != 200 {
-		p.Sleep(readyPoll)
+		p.Sleep(readyPollInterval)
 	}
 	for next := p.Now(); ; {
-		e.round(p)
+		e.syncOnce(p)
 		next = max(next.Add(endpointInterval), p.Now())
 		p.Sleep(next.Sub(p.Now()))
 	}
 }
 
-func (e *endpointReconciler) round(p *sim.Proc) {
+func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 	if e.stopped {
 		return
 	}
 	e.busy = true
-	if e.ensureService(p) == nil && e.server.refresh(p, masterLeases+e.server.options.advertiseAddress) == nil {
+	if e.ensureService(p) == nil && e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 		_ = e.reconcile(p) // a failure is retried in the next interval
 	}
 	e.busy = false
-	e.free.Broadcast()
+	e.idle.Broadcast()
 }
 
 // runPeerLease periodically renews the etcd key through which other API servers find this one
 // (reconcilers/peer_endpoint_lease.go).
-func (s *Server) keepPeerLease(p *sim.Proc) {
+func (s *Server) runPeerLease(p *sim.Proc) {
 	for s.release.Minor >= peersSince && !s.terminating {
-		_ = s.refresh(p, peerLeases+s.machineName) // a failure is retried in the next interval
+		_ = s.renewLeaseKey(p, peerLeasePrefix+s.machineName) // a failure is retried in the next interval
 		p.Sleep(endpointInterval)
 	}
 }
 
 // renewLeaseKey writes key with a new etcd lease. The value is an Endpoints object with the server's address.
-func (s *Server) refresh(p *sim.Proc, key string) error {
+func (s *Server) renewLeaseKey(p *sim.Proc, key string) error {
 	if s.advertised == nil {
 		value, err := api.Encode(&corev1.Endpoints{Subsets: []corev1.EndpointSubset{{
 			Addresses: []corev1.EndpointAddress{{IP: s.options.advertiseAddress}}}}})
@@ -93,18 +93,18 @@ func (s *Server) refresh(p *sim.Proc, key string) error {
 // addresses returns the sorted IPs of the API servers that have a master lease.
 func (e *endpointReconciler) addresses(p *sim.Proc) ([]string, error) {
 	s := e.server
-	resp, err := s.etcd.Range(p, &raft.RangeRequest{Key: []byte(masterLeases), RangeEnd: prefixEnd(masterLeases)},
+	resp, err := s.etcd.Range(p, &raft.RangeRequest{Key: []byte(masterLeasePrefix), RangeEnd: prefixEnd(masterLeasePrefix)},
 		s.options.requestTimeout)
 	if err != nil {
 		return nil, err
 	}
 	if s.etcdCluster != resp.Header.ClusterID {
 		s.etcdCluster = resp.Header.ClusterID
-		s.view.note()
+		s.view.markChanged()
 	}
 	ips := make([]string, 0, len(resp.Kvs))
 	for _, kv := range resp.Kvs {
-		ips = append(ips, string(kv.Key[len(masterLeases):]))
+		ips = append(ips, string(kv.Key[len(masterLeasePrefix):]))
 	}
 	sort.Strings(ips)
 	return ips, nil
@@ -191,7 +191,7 @@ func (e *endpointReconciler) write(p *sim.Proc, r *api.Resource, next api.Object
 	if next.GetResourceVersion() != "" {
 		request.Verb, request.Name = api.Update, next.GetName()
 	}
-	if _, err := e.server.internal(p, request); !apierrors.IsAlreadyExists(err) {
+	if _, err := e.server.loopback(p, request); !apierrors.IsAlreadyExists(err) {
 		return err
 	}
 	return nil
@@ -206,7 +206,7 @@ func (s *Server) lookup(p *sim.Proc, r *api.Resource, namespace, name string) (a
 		}
 		return nil, nil
 	}
-	resp, err := s.internal(p, &api.Request{Verb: api.Get, Resource: r, Namespace: namespace, Name: name})
+	resp, err := s.loopback(p, &api.Request{Verb: api.Get, Resource: r, Namespace: namespace, Name: name})
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -223,11 +223,11 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 	if err != nil || is != nil {
 		return err
 	}
-	address, err := s.firstAddress()
+	address, err := s.kubernetesServiceIP()
 	if err != nil {
 		return err
 	}
-	_, err = s.internal(p, &api.Request{Verb: api.Create, Resource: api.Services, Namespace: metav1.NamespaceDefault,
+	_, err = s.loopback(p, &api.Request{Verb: api.Create, Resource: api.Services, Namespace: metav1.NamespaceDefault,
 		Object: &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Name: serviceName, Namespace: metav1.NamespaceDefault,
 				Labels: map[string]string{"provider": "kubernetes", "component": "apiserver"}},
@@ -243,13 +243,13 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 }
 
 // removeSelf removes this server from the kubernetes Service's endpoints during shutdown.
-func (e *endpointReconciler) leave(p *sim.Proc) {
+func (e *endpointReconciler) removeSelf(p *sim.Proc) {
 	e.stopped = true
-	e.server.hook(p, "leave endpoints", func(p *sim.Proc) {
+	e.server.runShutdownHook(p, "leave endpoints", func(p *sim.Proc) {
 		for e.busy {
-			e.free.Wait(p, sim.Forever)
+			e.idle.Wait(p, sim.Forever)
 		}
-		if e.server.forget(p, masterLeases+e.server.options.advertiseAddress) == nil {
+		if e.server.deleteLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 			_ = e.reconcile(p) // best effort: the server is exiting and cannot retry
 		}
 	})

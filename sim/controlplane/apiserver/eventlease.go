@@ -30,7 +30,7 @@ func (l *eventLeases) get(p *sim.Proc, q *request) (int64, error) {
 	}
 	// Extend the lease by its reuse period, which is capped at 5% of the TTL.
 	ttl += min(time.Duration(l.server.options.leaseReuse)*time.Second, ttl/20)
-	resp, err := q.client.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(ttl / time.Second)}, q.within())
+	resp, err := q.client.LeaseGrant(p, &raft.LeaseGrantRequest{TTL: int64(ttl / time.Second)}, q.timeLeft())
 	if err != nil {
 		return 0, err
 	}

@@ -25,10 +25,10 @@ const (
 	evictionPause = 500 * time.Millisecond
 	// maxDisruptedPods is the maximum number of evictions that the disruption controller has not yet confirmed
 	// (upstream's MaxDisruptedPodSize).
-	maxDisruptedPods = 2000
-	evictionRefused  = "Cannot evict pod as it would violate the pod's disruption budget."
+	maxDisruptedPods       = 2000
+	evictionRefusedMessage = "Cannot evict pod as it would violate the pod's disruption budget."
 	// evictionRetryAfterSeconds is the Retry-After value of transient eviction errors.
-	evictionRetry = 10
+	evictionRetryAfterSeconds = 10
 )
 
 func (q *request) evict(p *sim.Proc) (*api.Response, error) {
@@ -44,7 +44,7 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 		options = *eviction.DeleteOptions
 	}
 	q.DryRun = q.DryRun || len(options.DryRun) > 0 // kubectl drain sets dry run in the body (upstream's propagateDryRun)
-	e := &evicting{request: q, options: options}
+	e := &evictionRequest{request: q, options: options}
 	if err := e.run(p); err != nil {
 		return nil, err
 	}
@@ -52,18 +52,18 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 }
 
 // evictionRequest is the state of one eviction in progress.
-type evicting struct {
+type evictionRequest struct {
 	*request
 	options metav1.DeleteOptions
 	pod     *corev1.Pod
 }
 
-func (e *evicting) run(p *sim.Proc) error {
+func (e *evictionRequest) run(p *sim.Proc) error {
 	for try := 0; ; try++ {
 		if err := e.readPod(p); err != nil {
 			return err
 		}
-		if !e.ignoresBudget() {
+		if !e.canIgnorePDB() {
 			break
 		}
 		terminal := e.pod.Status.Phase != corev1.PodPending || e.pod.DeletionTimestamp != nil
@@ -74,13 +74,13 @@ func (e *evicting) run(p *sim.Proc) error {
 		}
 		p.Sleep(evictionPause)
 	}
-	pdb, err := e.budget(p)
+	pdb, err := e.findPDB(p)
 	if err != nil {
 		return err
 	}
 	guarded := false // if set, the delete requires that the pod is unchanged since it was read
 	if pdb != nil {
-		guarded = e.unhealthyMayGo(pdb)
+		guarded = e.canEvictUnhealthy(pdb)
 		if !guarded {
 			if err := e.decrement(p, pdb); err != nil {
 				return err
@@ -89,12 +89,12 @@ func (e *evicting) run(p *sim.Proc) error {
 	}
 	err = e.delete(p, guarded)
 	if guarded && apierrors.IsConflict(err) {
-		return tooManyRequests(pdb.Name)
+		return pdbPendingError(pdb.Name)
 	}
 	return err
 }
 
-func (e *evicting) readPod(p *sim.Proc) error {
+func (e *evictionRequest) readPod(p *sim.Proc) error {
 	r := *e.Request
 	r.Verb = api.Get
 	r.Subresource = ""
@@ -110,11 +110,11 @@ func (e *evicting) readPod(p *sim.Proc) error {
 }
 
 // canIgnorePDB reports whether evicting the pod cannot reduce availability, so that its PDB need not be checked.
-func (e *evicting) ignoresBudget() bool {
+func (e *evictionRequest) canIgnorePDB() bool {
 	release := e.server.release
 	switch e.pod.Status.Phase {
 	case corev1.PodSucceeded, corev1.PodFailed:
-		return release.EvictionIgnoresEnded
+		return release.EvictionIgnoresTerminal
 	case corev1.PodPending:
 		return release.EvictionIgnoresPending
 	}
@@ -122,7 +122,7 @@ func (e *evicting) ignoresBudget() bool {
 }
 
 // findPDB returns the PDB that selects the pod, or nil if there is none. It returns an error if several do.
-func (e *evicting) budget(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
+func (e *evictionRequest) findPDB(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
 	list := e.server.newRequest(&api.Request{Verb: api.List, Resource: api.PodDisruptionBudgets, Namespace: e.Namespace,
 		User: loopbackUser, UserAgent: e.UserAgent})
 	list.deadline = e.deadline
@@ -151,7 +151,7 @@ func (e *evicting) budget(p *sim.Proc) (*policyv1.PodDisruptionBudget, error) {
 }
 
 // canEvictUnhealthy reports whether the pod is unready and can be evicted without using up a disruption.
-func (e *evicting) unhealthyMayGo(pdb *policyv1.PodDisruptionBudget) bool {
+func (e *evictionRequest) canEvictUnhealthy(pdb *policyv1.PodDisruptionBudget) bool {
 	for i := range e.pod.Status.Conditions {
 		if c := &e.pod.Status.Conditions[i]; c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
 			return false
@@ -168,15 +168,15 @@ func (e *evicting) unhealthyMayGo(pdb *policyv1.PodDisruptionBudget) bool {
 }
 
 // decrement consumes one of the PDB's allowed disruptions, or returns an error if none is available.
-func (e *evicting) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) error {
+func (e *evictionRequest) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) error {
 	q := e.server.newRequest(&api.Request{Verb: api.Update, Resource: api.PodDisruptionBudgets, Subresource: "status",
 		Namespace: pdb.Namespace, Name: pdb.Name, User: loopbackUser})
 	q.deadline, q.cause = e.deadline, e.cause
 	// This guaranteed update replaces upstream's conflict retry loop, which rereads the PDB each time.
-	_, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
+	_, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		old := existing.(*policyv1.PodDisruptionBudget)
-		if err := e.refusal(old); err != nil {
-			return change{}, err
+		if err := e.checkPDB(old); err != nil {
+			return updateAction{}, err
 		}
 		next := old.DeepCopy()
 		next.Status.DisruptionsAllowed--
@@ -187,36 +187,36 @@ func (e *evicting) decrement(p *sim.Proc, pdb *policyv1.PodDisruptionBudget) err
 			next.Status.DisruptedPods = map[string]metav1.Time{}
 		}
 		next.Status.DisruptedPods[e.Name] = e.server.now()
-		return change{object: next, keep: e.DryRun}, nil
+		return updateAction{object: next, keep: e.DryRun}, nil
 	})
 	if apierrors.IsTooManyRequests(err) {
-		e.tellRefused(pdb)
+		e.emitRefusal(pdb)
 	}
 	return err
 }
 
 // emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal is a
 // story-level event.
-func (e *evicting) tellRefused(pdb *policyv1.PodDisruptionBudget) {
+func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
 	event := sim.Event{Level: sim.Story, Reason: "EvictionRefused", Machine: e.Machine, Component: e.component(),
 		Object: api.EventName(e.pod), Related: api.EventName(pdb), Cause: e.cause,
-		Details: sim.Details{Count: int64(pdb.Status.CurrentHealthy), Of: int64(pdb.Status.DesiredHealthy)}}
-	told := e.server.family.refused
-	if told[e.pod.UID] != 0 {
-		event.Level, event.Since = sim.Detail, told[e.pod.UID]
+		Details: sim.Details{Count: int64(pdb.Status.CurrentHealthy), Total: int64(pdb.Status.DesiredHealthy)}}
+	reported := e.server.shared.refusedEvictions
+	if reported[e.pod.UID] != 0 {
+		event.Level, event.Since = sim.Detail, reported[e.pod.UID]
 	}
-	if id := e.server.scope.Emit(event); told[e.pod.UID] == 0 {
-		told[e.pod.UID] = id
+	if id := e.server.scope.Emit(event); reported[e.pod.UID] == 0 {
+		reported[e.pod.UID] = id
 	}
 }
 
 // checkPDB returns the error for a PDB that currently allows no disruption, or nil.
-func (e *evicting) refusal(pdb *policyv1.PodDisruptionBudget) error {
+func (e *evictionRequest) checkPDB(pdb *policyv1.PodDisruptionBudget) error {
 	group := schema.GroupResource{Group: "policy", Resource: "poddisruptionbudget"}
 	status := &pdb.Status
 	switch {
 	case status.ObservedGeneration < pdb.Generation:
-		return tooManyRequests(pdb.Name)
+		return pdbPendingError(pdb.Name)
 	case status.DisruptionsAllowed < 0:
 		return apierrors.NewForbidden(group, pdb.Name, fmt.Errorf("pdb disruptions allowed is negative"))
 	case len(status.DisruptedPods) > maxDisruptedPods:
@@ -227,25 +227,25 @@ func (e *evicting) refusal(pdb *policyv1.PodDisruptionBudget) error {
 	}
 	why := fmt.Sprintf("The disruption budget %s does not allow evicting pods currently", pdb.Name)
 	c := meta.FindStatusCondition(status.Conditions, policyv1.DisruptionAllowedCondition)
-	said := e.server.release.EvictionTellsCondition && c != nil && c.Status == metav1.ConditionFalse && c.Message != ""
+	hasMessage := e.server.release.EvictionReportsCondition && c != nil && c.Status == metav1.ConditionFalse && c.Message != ""
 	switch {
-	case said && c.Reason == policyv1.SyncFailedReason:
+	case hasMessage && c.Reason == policyv1.SyncFailedReason:
 		why += " because it failed sync: " + c.Message
-	case status.CurrentHealthy <= status.DesiredHealthy, !e.server.release.EvictionTellsCondition:
+	case status.CurrentHealthy <= status.DesiredHealthy, !e.server.release.EvictionReportsCondition:
 		why = fmt.Sprintf("The disruption budget %s needs %d healthy pods and has %d currently", pdb.Name,
 			status.DesiredHealthy, status.CurrentHealthy)
-	case said:
+	case hasMessage:
 		why += fmt.Sprintf(" (%s): %s", c.Reason, c.Message)
 	}
-	err := apierrors.NewTooManyRequests(evictionRefused, 0)
+	err := apierrors.NewTooManyRequests(evictionRefusedMessage, 0)
 	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: why}}
 	return err
 }
 
 // pdbPendingError returns the transient 429 error used when the disruption controller has not yet processed the PDB or
 // the pod has changed.
-func tooManyRequests(budget string) error {
-	err := apierrors.NewTooManyRequests(evictionRefused, evictionRetry)
+func pdbPendingError(budget string) error {
+	err := apierrors.NewTooManyRequests(evictionRefusedMessage, evictionRetryAfterSeconds)
 	err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause,
 		Message: fmt.Sprintf("The disruption budget %s is still being processed by the server.", budget)}}
 	return err
@@ -271,7 +271,7 @@ func (s *Server) updateDisruptionAllowed(pdb *policyv1.PodDisruptionBudget) {
 
 // delete sets the pod's DisruptionTarget condition and deletes it. If guarded is set, it fails if the pod has changed
 // since it was read.
-func (e *evicting) delete(p *sim.Proc, guarded bool) error {
+func (e *evictionRequest) delete(p *sim.Proc, guarded bool) error {
 	del := *e.request
 	r := *e.Request
 	del.Request = &r
@@ -287,14 +287,14 @@ func (e *evicting) delete(p *sim.Proc, guarded bool) error {
 		r.Preconditions = &pre
 	}
 	if e.server.release.DisruptionTargetPodState && !e.DryRun {
-		marked, err := del.update(p, "Updated", func(existing api.Object) (change, error) {
+		marked, err := del.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 			if err := del.checkPreconditions(existing); err != nil {
-				return change{}, err
+				return updateAction{}, err
 			}
 			pod := existing.(*corev1.Pod).DeepCopy()
 			setPodCondition(pod, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
 				Reason: "EvictionByEvictionAPI", Message: "Eviction API: evicting"}, e.server.now())
-			return change{object: pod}, nil
+			return updateAction{object: pod}, nil
 		})
 		if err != nil {
 			return err

@@ -20,16 +20,16 @@ import (
 
 // fakeEtcd is an in-memory store that behaves like a healthy etcd, for tests that do not exercise etcd itself.
 type fakeEtcd struct {
-	kernel   *sim.Kernel
-	revision int64
-	compact  int64
-	keys     map[string]*raft.KeyValue
-	history  []raft.Event
-	watches  []*fakeWatch
-	leases   int64
-	frozen   bool // if set, no request gets a response, as when quorum is lost
-	requests int
-	turned   []int // the arguments of all calls to AdvanceRoundRobin
+	kernel    *sim.Kernel
+	revision  int64
+	compact   int64
+	keys      map[string]*raft.KeyValue
+	history   []raft.Event
+	watches   []*fakeWatch
+	leases    int64
+	frozen    bool // if set, no request gets a response, as when quorum is lost
+	requests  int
+	turnCalls []int // the arguments of all calls to AdvanceRoundRobin
 }
 
 type fakeWatch struct {
@@ -138,13 +138,13 @@ func (c *fakeClient) Txn(p *sim.Proc, r *raft.TxnRequest, within time.Duration) 
 func (e *fakeEtcd) put(r *raft.PutRequest) {
 	e.revision++
 	kv := raft.KeyValue{Key: r.Key, ModRevision: e.revision, CreateRevision: e.revision, Version: 1,
-		Lease: r.Lease}.With(bytes.Clone(r.Value))
+		Lease: r.Lease}.WithValue(bytes.Clone(r.Value))
 	old := e.keys[string(r.Key)]
 	if old != nil {
 		kv.CreateRevision, kv.Version = old.CreateRevision, old.Version+1
 	}
 	e.keys[string(r.Key)] = kv
-	e.tell(raft.Event{Type: raft.EventPut, Kv: kv, PrevKv: old})
+	e.publish(raft.Event{Type: raft.EventPut, Kv: kv, PrevKv: old})
 }
 
 func (e *fakeEtcd) remove(key string) {
@@ -154,10 +154,10 @@ func (e *fakeEtcd) remove(key string) {
 	}
 	e.revision++
 	delete(e.keys, key)
-	e.tell(raft.Event{Type: raft.EventDelete, Kv: &raft.KeyValue{Key: []byte(key), ModRevision: e.revision}, PrevKv: old})
+	e.publish(raft.Event{Type: raft.EventDelete, Kv: &raft.KeyValue{Key: []byte(key), ModRevision: e.revision}, PrevKv: old})
 }
 
-func (e *fakeEtcd) tell(ev raft.Event) {
+func (e *fakeEtcd) publish(ev raft.Event) {
 	e.history = append(e.history, ev)
 	for _, w := range e.watches {
 		w.send(ev)
@@ -185,7 +185,7 @@ func (w *fakeWatch) respond(resp *raft.WatchResponse) {
 	})
 }
 
-func (c *fakeClient) Turn(n int) { c.etcd.turned = append(c.etcd.turned, n) }
+func (c *fakeClient) Turn(n int) { c.etcd.turnCalls = append(c.etcd.turnCalls, n) }
 
 func (c *fakeClient) WaitConnected(p *sim.Proc, within time.Duration) error { return c.wait(p, within) }
 
@@ -232,26 +232,28 @@ func (e *fakeEtcd) failWatches(compacted int64) {
 }
 
 // fixture is a test setup with one API server on cp-1, a fake etcd and a client on worker-1.
-type bench struct {
+type fixture struct {
 	t       testing.TB
 	k       *sim.Kernel
 	dc      *hardware.Datacenter
 	etcd    *fakeEtcd
-	family  *Family
+	shared  *Shared
 	server  *hardware.Process
 	user    *hardware.Process
 	client  api.Client
 	release *api.Release
 }
 
-func newBench(t testing.TB, argv ...string) *bench { return newBenchOf(t, api.DefaultMinor, argv...) }
+func newFixture(t testing.TB, argv ...string) *fixture {
+	return newFixtureForRelease(t, api.DefaultMinor, argv...)
+}
 
-func newBenchOf(t testing.TB, minor int, argv ...string) *bench {
+func newFixtureForRelease(t testing.TB, minor int, argv ...string) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	b := &bench{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond}),
-		etcd: newFakeEtcd(k), family: NewFamily(k), release: api.ReleaseOf(minor)}
-	b.family.connect = b.etcd.connect
+	b := &fixture{t: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond}),
+		etcd: newFakeEtcd(k), shared: NewShared(k), release: api.ReleaseOf(minor)}
+	b.shared.connect = b.etcd.connect
 	for _, name := range []string{"cp-1", "worker-1"} {
 		b.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
@@ -263,29 +265,29 @@ func newBenchOf(t testing.TB, minor int, argv ...string) *bench {
 }
 
 // start starts an API server on cp-1.
-func (b *bench) start(argv ...string) {
+func (b *fixture) start(argv ...string) {
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12",
 		"--authorization-mode=Node,RBAC"}, argv...)
 	b.server = b.dc.Machine("cp-1").Start("kube-apiserver", func(p *hardware.Process) {
-		b.family.start(p, b.release, argv)
+		b.shared.start(p, b.release, argv)
 	})
 }
 
 // waitReady runs the simulation until the server has started, and requires that it is ready.
-func (b *bench) ready() *bench {
+func (b *fixture) waitReady() *fixture {
 	b.run(6 * time.Second)
 	require.True(b.t, b.server.View().(*View).Ready(), "the server is ready after six seconds")
 	return b
 }
 
 // run advances the simulation by d.
-func (b *bench) run(d time.Duration) {
+func (b *fixture) run(d time.Duration) {
 	b.t.Helper()
 	require.NoError(b.t, b.k.RunUntil(b.k.Now().Add(d)))
 }
 
 // do runs body in the client's process and waits for it to finish.
-func (b *bench) do(body func(p *sim.Proc)) {
+func (b *fixture) do(body func(p *sim.Proc)) {
 	b.t.Helper()
 	done := false
 	b.user.Go("test", func(p *sim.Proc) {
@@ -302,14 +304,14 @@ func (b *bench) do(body func(p *sim.Proc)) {
 }
 
 // request sends a request through the test client and waits for the response.
-func (b *bench) request(r *api.Request) (resp *api.Response, err error) {
+func (b *fixture) request(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
 	b.do(func(p *sim.Proc) { resp, err = b.client.Do(p, r) })
 	return resp, err
 }
 
 // rawRequest sends a request without client-go's retries.
-func (b *bench) raw(r *api.Request) (resp *api.Response, err error) {
+func (b *fixture) rawRequest(r *api.Request) (resp *api.Response, err error) {
 	b.t.Helper()
 	r.User = "kubernetes-admin"
 	b.do(func(p *sim.Proc) {
@@ -320,24 +322,24 @@ func (b *bench) raw(r *api.Request) (resp *api.Response, err error) {
 	return resp, err
 }
 
-func (b *bench) create(obj api.Object) (*api.Response, error) {
+func (b *fixture) create(obj api.Object) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Create, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Object: obj})
 }
 
-func (b *bench) update(obj api.Object) (*api.Response, error) {
+func (b *fixture) update(obj api.Object) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Update, Resource: api.ResourceOf(obj), Namespace: obj.GetNamespace(),
 		Name: obj.GetName(), Object: obj})
 }
 
-func (b *bench) get(r *api.Resource, name string) (*api.Response, error) {
+func (b *fixture) get(r *api.Resource, name string) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Get, Resource: r, Namespace: "default", Name: name})
 }
 
-func (b *bench) bind(pod, node string) error {
+func (b *fixture) bind(pod, node string) error {
 	b.t.Helper()
 	_, err := b.request(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: "default",
 		Name: pod, Object: &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: pod, Namespace: "default"},
@@ -346,15 +348,15 @@ func (b *bench) bind(pod, node string) error {
 }
 
 // watch opens a watch and records its events.
-func (b *bench) watch(r *api.Request) *collected {
+func (b *fixture) watch(r *api.Request) *watchRecorder {
 	r.Verb = api.Watch
-	c := &collected{}
+	c := &watchRecorder{}
 	c.cancel = b.client.Watch(r, func(ev api.WatchEvent) { c.events = append(c.events, ev) },
 		func(err error) { c.ended, c.err, c.endedAt = true, err, b.k.Now() })
 	return c
 }
 
-type collected struct {
+type watchRecorder struct {
 	events  []api.WatchEvent
 	ended   bool
 	endedAt sim.Time
@@ -363,7 +365,7 @@ type collected struct {
 }
 
 // strings formats the recorded events, as in "ADDED web-1".
-func (c *collected) strings() []string {
+func (c *watchRecorder) strings() []string {
 	var all []string
 	for _, ev := range c.events {
 		name := ""

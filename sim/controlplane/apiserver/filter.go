@@ -22,20 +22,20 @@ import (
 // Models label and field selectors (pkg/registry/*/strategy.go and pkg/apis/*/v1/conversion.go, v1.36).
 
 // selectorFilter holds the label and field requirements of a list or watch that its scopeKey does not cover.
-type filter struct {
+type selectorFilter struct {
 	labels labels.Selector // nil matches every object
 	fields []fieldRequirement
 }
 
 type fieldRequirement struct {
-	value  func(api.Object) string
-	wanted string
-	not    bool
+	value   func(api.Object) string
+	wanted  string
+	negated bool
 }
 
 // newFilter splits a request's selectors into a scope, for an exact namespace, name or node, and a filter for the rest.
 // It returns a 400 error for an unsupported field.
-func newFilter(r *api.Request) (f filter, scope scopeKey, err error) {
+func newFilter(r *api.Request) (f selectorFilter, scope scopeKey, err error) {
 	scope = scopeKey{namespace: r.Namespace, name: r.Name}
 	if r.LabelSelector != nil && !r.LabelSelector.Empty() {
 		f.labels = r.LabelSelector
@@ -44,17 +44,17 @@ func newFilter(r *api.Request) (f filter, scope scopeKey, err error) {
 		return f, scope, nil
 	}
 	for _, req := range r.FieldSelector.Requirements() {
-		if req.Operator != selection.NotEquals && narrow(&scope, r.Resource, req) {
+		if req.Operator != selection.NotEquals && narrowScope(&scope, r.Resource, req) {
 			continue
 		}
-		value := fieldOf(r.Resource, req.Field)
+		value := fieldGetter(r.Resource, req.Field)
 		if value == nil {
-			return f, scope, unknownField(r.Resource, req.Field)
+			return f, scope, unknownFieldError(r.Resource, req.Field)
 		}
 		f.fields = append(f.fields, fieldRequirement{value, req.Value, req.Operator == selection.NotEquals})
 	}
 	if scope.node != "" && scope.name != "" { // watchers are not indexed by both name and node, so filter on the node instead
-		f.fields = append(f.fields, fieldRequirement{value: podField("spec.nodeName"), wanted: scope.node})
+		f.fields = append(f.fields, fieldRequirement{value: podFieldGetter("spec.nodeName"), wanted: scope.node})
 		scope.node = ""
 	}
 	return f, scope, nil
@@ -62,7 +62,7 @@ func newFilter(r *api.Request) (f filter, scope scopeKey, err error) {
 
 // narrowScope moves an equality requirement into the scope if the scope has a matching unset field. It reports whether
 // the scope now covers the requirement.
-func narrow(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
+func narrowScope(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
 	var place *string
 	switch {
 	case req.Field == "metadata.name":
@@ -81,26 +81,26 @@ func narrow(scope *scopeKey, r *api.Resource, req fields.Requirement) bool {
 	return true
 }
 
-func (f *filter) empty() bool { return f.labels == nil && len(f.fields) == 0 }
+func (f *selectorFilter) empty() bool { return f.labels == nil && len(f.fields) == 0 }
 
 // matches reports whether an object version passes the filter.
-func (f *filter) matches(c *watchCache, v *version) bool {
+func (f *selectorFilter) matches(c *watchCache, v *objectVersion) bool {
 	return f.empty() || f.matchesObject(c.object(v))
 }
 
-func (f *filter) matchesObject(obj api.Object) bool {
+func (f *selectorFilter) matchesObject(obj api.Object) bool {
 	if f.labels != nil && !f.labels.Matches(labels.Set(obj.GetLabels())) {
 		return false
 	}
 	for i := range f.fields {
-		if req := &f.fields[i]; (req.value(obj) == req.wanted) == req.not {
+		if req := &f.fields[i]; (req.value(obj) == req.wanted) == req.negated {
 			return false
 		}
 	}
 	return true
 }
 
-func unknownField(r *api.Resource, field string) error {
+func unknownFieldError(r *api.Resource, field string) error {
 	if r.Definition != nil || slices.Contains([]*api.Resource{api.Pods, api.Nodes, api.Events, api.Namespaces, api.Secrets,
 		api.Services, api.ReplicationControllers, api.CertificateSigningRequests}, r) {
 		return apierrors.NewBadRequest("field label not supported: " + field)
@@ -110,7 +110,7 @@ func unknownField(r *api.Resource, field string) error {
 }
 
 // fieldGetter returns a function that reads a selectable field, or nil if the field does not support selectors.
-func fieldOf(r *api.Resource, field string) func(api.Object) string {
+func fieldGetter(r *api.Resource, field string) func(api.Object) string {
 	switch field {
 	case "metadata.name":
 		return func(o api.Object) string { return o.GetName() }
@@ -119,9 +119,9 @@ func fieldOf(r *api.Resource, field string) func(api.Object) string {
 	}
 	switch r {
 	case api.Pods:
-		return podField(field)
+		return podFieldGetter(field)
 	case api.Events:
-		return eventField(field)
+		return eventFieldGetter(field)
 	case api.Nodes:
 		if field == "spec.unschedulable" {
 			return func(o api.Object) string { return strconv.FormatBool(o.(*corev1.Node).Spec.Unschedulable) }
@@ -154,11 +154,11 @@ func fieldOf(r *api.Resource, field string) func(api.Object) string {
 			return func(o api.Object) string { return o.(*certificatesv1.CertificateSigningRequest).Spec.SignerName }
 		}
 	}
-	return customField(r.Version, field)
+	return customFieldGetter(r.Version, field)
 }
 
 // customFieldGetter returns a function that reads one of a custom resource's selectableFields, or nil.
-func customField(v *crd.Version, field string) func(api.Object) string {
+func customFieldGetter(v *crd.Version, field string) func(api.Object) string {
 	if v == nil || !slices.Contains(v.SelectableFields, crd.SelectableField{JSONPath: "." + field}) {
 		return nil
 	}
@@ -170,7 +170,7 @@ func customField(v *crd.Version, field string) func(api.Object) string {
 	}
 }
 
-func podField(field string) func(api.Object) string {
+func podFieldGetter(field string) func(api.Object) string {
 	get := func(read func(*corev1.Pod) string) func(api.Object) string {
 		return func(o api.Object) string { return read(o.(*corev1.Pod)) }
 	}
@@ -197,7 +197,7 @@ func podField(field string) func(api.Object) string {
 	return nil
 }
 
-func eventField(field string) func(api.Object) string {
+func eventFieldGetter(field string) func(api.Object) string {
 	get := func(read func(*corev1.Event) string) func(api.Object) string {
 		return func(o api.Object) string { return read(o.(*corev1.Event)) }
 	}

@@ -30,15 +30,15 @@ const etcdProbeKey = "/registry/health"
 // etcdCheck is one of the server's two etcd health checks, each with its own client. It performs a linearizable read at
 // most once per half of its timeout, and returns the last result in between.
 type etcdCheck struct {
-	name    string
-	server  *Server
-	client  etcdClient
-	timeout time.Duration
-	next    sim.Time // earliest time of the next read
-	last    error
-	lastAt  sim.Time    // start time of the read that produced lastErr
-	resting bool        // the check is assumed to pass, so periodic callers may skip it until Resume
-	cause   sim.EventID // trace event that caused the last failure
+	name       string
+	server     *Server
+	client     etcdClient
+	timeout    time.Duration
+	nextReadAt sim.Time // earliest time of the next read
+	lastErr    error
+	lastAt     sim.Time    // start time of the read that produced lastErr
+	quiescent  bool        // the check is assumed to pass, so periodic callers may skip it until Resume
+	cause      sim.EventID // trace event that caused the last failure
 }
 
 // Resume accounts for the checks that were skipped while the cluster was idle. Their number depends on all callers, so
@@ -46,41 +46,41 @@ type etcdCheck struct {
 func (c *etcdCheck) Resume() {
 	now := c.server.kernel.Now()
 	if now.Sub(c.lastAt) > 2*c.timeout {
-		c.client.Turn(c.server.random.IntN(clusterSizes))
+		c.client.Turn(c.server.random.IntN(memberCountLCM))
 	}
-	c.resting, c.lastAt = false, now
+	c.quiescent, c.lastAt = false, now
 }
 
 // memberCountLCM is divisible by every realistic number of etcd members.
-const clusterSizes = 2520
+const memberCountLCM = 2520
 
 func (c *etcdCheck) run(p *sim.Proc) error {
 	now := p.Now()
-	if now < c.next {
-		if c.last != nil {
+	if now < c.nextReadAt {
+		if c.lastErr != nil {
 			p.Because(c.cause)
 		}
-		return c.last
+		return c.lastErr
 	}
-	c.next = now.Add(c.timeout / 2)
+	c.nextReadAt = now.Add(c.timeout / 2)
 	_, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, c.timeout)
 	if err != nil {
 		err, c.cause = fmt.Errorf("error getting data from etcd: %w", err), p.Kernel().Cause()
 	}
 	if now >= c.lastAt {
-		if regular := now.Sub(c.lastAt) <= 2*c.timeout; regular && err == nil && !c.resting {
-			c.resting = true
-			c.server.process.Machine().Datacenter().OnStir(c)
+		if regular := now.Sub(c.lastAt) <= 2*c.timeout; regular && err == nil && !c.quiescent {
+			c.quiescent = true
+			c.server.process.Machine().Datacenter().OnWake(c)
 		}
-		c.last, c.lastAt = err, now
+		c.lastErr, c.lastAt = err, now
 	}
-	c.server.view.note()
+	c.server.view.markChanged()
 	return err
 }
 
 // postStartHooks lists the post-start hooks of v1.36 in reporting order, as recorded with kubectl get --raw
 // /livez?verbose.
-var hooks = []string{
+var postStartHooks = []string{
 	"start-apiserver-admission-initializer", "generic-apiserver-start-informers", "priority-and-fairness-config-consumer",
 	"priority-and-fairness-filter", "storage-object-count-tracker-hook", "start-apiextensions-informers",
 	"start-apiextensions-controllers", "crd-informer-synced", "start-system-namespaces-controller",
@@ -99,26 +99,26 @@ const (
 	hookRoles           = "rbac/bootstrap-roles"
 	hookPrefix          = "poststarthook/"
 	// autoregisterCheck is the health check that is listed after the autoregistration hook but is not a hook itself.
-	afterAutoregistration = "autoregister-completion"
+	autoregisterCheck = "autoregister-completion"
 )
 
 // handlePath serves non-resource URLs: discovery, metrics, /version and the health endpoints.
 func (s *Server) handlePath(call *hardware.Call, r *api.Request) {
 	path, query, _ := strings.Cut(r.Path, "?")
 	name, single, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	_, measures := metrics.Parse(path)
-	document, discovers := discovery.Parse(path)
+	_, isMetrics := metrics.Parse(path)
+	document, isDiscovery := discovery.Parse(path)
 	switch {
-	case discovers:
+	case isDiscovery:
 		s.serveDiscovery(call, r, document)
-	case measures:
-		s.scope.Begin("request", func(p *sim.Proc) { s.passOnMetrics(p, call, r) })
+	case isMetrics:
+		s.scope.GoInline("request", func(p *sim.Proc) { s.proxyMetrics(p, call, r) })
 	case path == "/version":
-		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.version(), Release: s.release})
-	case path == "/metrics" && r.Outside:
+		call.Reply(&api.Response{Status: 200, ContentType: "application/json", Body: s.versionJSON(), Release: s.release})
+	case path == "/metrics" && r.External:
 		call.Reply(s.metrics())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
-		s.scope.Begin("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
+		s.scope.GoInline("health", func(p *sim.Proc) { call.Reply(s.health(p, parseHealthQuery(name, single, query))) })
 	default:
 		call.Reply(&api.Response{Status: 404, Body: "404 page not found"})
 	}
@@ -148,7 +148,7 @@ func parseHealthQuery(endpoint, single, query string) healthQuery {
 }
 
 // includes reports whether the query covers the named check.
-func (q *healthQuery) wants(check string) bool {
+func (q *healthQuery) includes(check string) bool {
 	return (q.single == "" || q.single == check) && !slices.Contains(q.excluded, check)
 }
 
@@ -156,10 +156,10 @@ func (q *healthQuery) wants(check string) bool {
 // detailed text is built only when it is needed.
 func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 	var etcd, readiness error
-	if q.wants(s.etcdHealth.name) {
+	if q.includes(s.etcdHealth.name) {
 		etcd = s.etcdHealth.run(p)
 	}
-	if q.endpoint == "readyz" && q.wants(s.etcdReadiness.name) {
+	if q.endpoint == "readyz" && q.includes(s.etcdReadiness.name) {
 		readiness = s.etcdReadiness.run(p)
 	}
 	if etcd != nil {
@@ -171,7 +171,7 @@ func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 	}
 	var text strings.Builder
 	failed, unknown := false, sets.New(q.excluded...)
-	for _, check := range s.checks(q.endpoint, etcd, readiness) {
+	for _, check := range s.checkResults(q.endpoint, etcd, readiness) {
 		switch {
 		case q.single != "" && check.name != q.single:
 			continue
@@ -202,28 +202,28 @@ func (s *Server) health(p *sim.Proc, q healthQuery) *api.Response {
 }
 
 // checkResult is the name and result of one health check.
-type check struct {
+type checkResult struct {
 	name string
 	err  error
 }
 
 // checkResults returns an endpoint's checks in order, given the results of the two etcd checks.
-func (s *Server) checks(endpoint string, etcd, readiness error) []check {
-	list := []check{{"ping", nil}, {"log", nil}}
+func (s *Server) checkResults(endpoint string, etcd, readiness error) []checkResult {
+	list := []checkResult{{"ping", nil}, {"log", nil}}
 	if endpoint != "readyz" {
-		list = append(list, check{"loopback-serving-certificate", nil})
+		list = append(list, checkResult{"loopback-serving-certificate", nil})
 	}
-	list = append(list, check{s.etcdHealth.name, etcd})
+	list = append(list, checkResult{s.etcdHealth.name, etcd})
 	if endpoint == "readyz" {
-		list = append(list, check{s.etcdReadiness.name, readiness}, check{"informer-sync", s.informerSync()})
+		list = append(list, checkResult{s.etcdReadiness.name, readiness}, checkResult{"informer-sync", s.informerSync()})
 	}
-	for _, hook := range hooks {
-		if hook == hookPriorityClasses && endpoint == "readyz" && !s.rolesMade {
-			list = append(list, check{hookPrefix + hookRoles, errUnfinished})
+	for _, hook := range postStartHooks {
+		if hook == hookPriorityClasses && endpoint == "readyz" && !s.rbacBootstrapped {
+			list = append(list, checkResult{hookPrefix + hookRoles, errUnfinished})
 		}
-		list = append(list, check{hookPrefix + hook, s.hookState(hook)})
+		list = append(list, checkResult{hookPrefix + hook, s.hookState(hook)})
 		if hook == "kube-apiserver-autoregistration" {
-			list = append(list, check{afterAutoregistration, s.hookState(hook)})
+			list = append(list, checkResult{autoregisterCheck, s.hookState(hook)})
 		}
 	}
 	if endpoint == "readyz" {
@@ -231,7 +231,7 @@ func (s *Server) checks(endpoint string, etcd, readiness error) []check {
 		if s.terminating {
 			stopping = errTerminating
 		}
-		list = append(list, check{"shutdown", stopping})
+		list = append(list, checkResult{"shutdown", stopping})
 	}
 	return list
 }
@@ -256,7 +256,7 @@ func (s *Server) hookState(hook string) error {
 }
 
 // versionJSON returns the document served at /version.
-func (s *Server) version() string {
+func (s *Server) versionJSON() string {
 	text := fmt.Sprintf("{\n  \"major\": \"1\",\n  \"minor\": \"%d\",\n", s.release.Minor)
 	if s.release.Minor >= 33 { // KEP-4330: compatibility versions are reported since v1.33
 		text += fmt.Sprintf("  \"emulationMajor\": \"1\",\n  \"emulationMinor\": \"%d\",\n"+

@@ -13,30 +13,30 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *bench) path(path string) *api.Response {
+func (b *fixture) getPath(path string) *api.Response {
 	b.t.Helper()
 	resp, err := b.request(&api.Request{Verb: api.Get, Path: path})
 	require.NoError(b.t, err)
 	return resp
 }
 
-func TestHealthIsSaidAsTheRealServerSaysIt(t *testing.T) {
-	b := newBench(t).ready()
+func TestHealthOutputMatchesRealServer(t *testing.T) {
+	b := newFixture(t).waitReady()
 	real, err := os.ReadFile("testdata/livez-verbose.txt")
 	require.NoError(t, err)
-	assert.Equal(t, "ok", b.path("/livez").Body)
-	assert.Equal(t, string(real), b.path("/livez?verbose").Body)
+	assert.Equal(t, "ok", b.getPath("/livez").Body)
+	assert.Equal(t, string(real), b.getPath("/livez?verbose").Body)
 	healthz := strings.ReplaceAll(string(real), "livez check", "healthz check")
-	assert.Equal(t, healthz, b.path("/healthz?verbose").Body)
+	assert.Equal(t, healthz, b.getPath("/healthz?verbose").Body)
 	ready := strings.Replace(string(real), "[+]loopback-serving-certificate ok\n[+]etcd ok\n",
 		"[+]etcd ok\n[+]etcd-readiness ok\n[+]informer-sync ok\n", 1)
 	ready = strings.Replace(ready, "livez check", "[+]shutdown ok\nreadyz check", 1)
-	assert.Equal(t, ready, b.path("/readyz?verbose").Body)
+	assert.Equal(t, ready, b.getPath("/readyz?verbose").Body)
 }
 
-func TestHealthWithoutEtcdFailsAfterTwoSecondsAndIsThenRemembered(t *testing.T) {
-	b := newBench(t).ready()
-	b.path("/livez")
+func TestEtcdHealthCheckTimesOutAndIsRateLimited(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.getPath("/livez")
 	b.run(2 * time.Second)
 	b.etcd.frozen = true
 	began := b.k.Now()
@@ -57,26 +57,26 @@ func TestHealthWithoutEtcdFailsAfterTwoSecondsAndIsThenRemembered(t *testing.T) 
 	assert.True(t, strings.HasSuffix(first.Body, "livez check failed\n"))
 	assert.Equal(t, 200, second.Status, "in between it repeats what it knew last")
 	assert.Less(t, secondTook, 10*time.Millisecond)
-	assert.Equal(t, 200, b.path("/livez?exclude=etcd").Status)
+	assert.Equal(t, 200, b.getPath("/livez?exclude=etcd").Status)
 }
 
-func TestVersionIsThatOfTheRelease(t *testing.T) {
-	b := newBenchOf(t, 31).ready()
-	assert.Contains(t, b.path("/version").Body, `"gitVersion": "v1.31.0"`)
-	assert.Equal(t, 404, b.path("/nosuch").Status)
+func TestVersionEndpointReportsRelease(t *testing.T) {
+	b := newFixtureForRelease(t, 31).waitReady()
+	assert.Contains(t, b.getPath("/version").Body, `"gitVersion": "v1.31.0"`)
+	assert.Equal(t, 404, b.getPath("/nosuch").Status)
 }
 
-func TestTerminationLeavesTheEndpointsAndEndsWatches(t *testing.T) {
-	b := newBench(t).ready()
+func TestShutdownRemovesEndpointAndClosesWatches(t *testing.T) {
+	b := newFixture(t).waitReady()
 	b.run(time.Second)
 	w := b.watch(&api.Request{Resource: api.Pods, ResourceVersion: "0"})
 	b.run(time.Second)
-	require.NotNil(t, b.etcd.keys[masterLeases+b.dc.Machine("cp-1").IP()])
+	require.NotNil(t, b.etcd.keys[masterLeasePrefix+b.dc.Machine("cp-1").IP()])
 	var status *hardware.ExitStatus
 	b.server.Wait(b.k.Root(), func(s hardware.ExitStatus) { status = &s })
 	b.server.Signal(hardware.SIGTERM)
 	b.run(time.Second)
-	assert.Nil(t, b.etcd.keys[masterLeases+b.dc.Machine("cp-1").IP()])
+	assert.Nil(t, b.etcd.keys[masterLeasePrefix+b.dc.Machine("cp-1").IP()])
 	require.True(t, w.ended)
 	require.NoError(t, w.err)
 	require.NotNil(t, status)
@@ -87,7 +87,7 @@ func TestTerminationLeavesTheEndpointsAndEndsWatches(t *testing.T) {
 // until its requests finish. On real three-node control planes, it served cached reads until its container's 30s grace
 // period ended.
 func TestTerminationWithoutEtcdHangs(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	b.run(time.Second)
 	b.etcd.frozen = true
 	c := b.client
@@ -97,7 +97,7 @@ func TestTerminationWithoutEtcdHangs(t *testing.T) {
 	b.server.Wait(b.k.Root(), func(hardware.ExitStatus) { ended = b.k.Now().Sub(began) })
 	b.server.Signal(hardware.SIGTERM)
 	b.run(39 * time.Second)
-	resp, err := b.raw(&api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
+	resp, err := b.rawRequest(&api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
 	require.NoError(t, err, "it still accepts")
 	assert.Equal(t, 200, resp.Status)
 	b.run(60 * time.Second)
@@ -106,22 +106,22 @@ func TestTerminationWithoutEtcdHangs(t *testing.T) {
 
 // Health checks skipped while the cluster is idle count as performed: the server keeps its last readiness, and its two
 // etcd clients resume at different random members.
-func TestChecksThatWereLeftOutCountAsMade(t *testing.T) {
-	b := newBench(t).ready()
+func TestSkippedHealthChecksCountAsPerformed(t *testing.T) {
+	b := newFixture(t).waitReady()
 	for range 20 {
-		b.path("/readyz")
+		b.getPath("/readyz")
 		b.run(time.Second)
 	}
 	b.run(10 * time.Minute)
 	view, ok := b.server.View().(*View)
 	require.True(t, ok)
 	require.Less(t, view.Checked(), b.k.Now().Add(-9*time.Minute))
-	b.dc.Stir()
+	b.dc.Wake()
 	require.Equal(t, b.k.Now(), view.Checked())
 	require.True(t, view.Ready())
-	require.Len(t, b.etcd.turned, 2)
-	require.NotEqual(t, b.etcd.turned[0], b.etcd.turned[1])
-	b.path("/readyz")
-	b.dc.Stir()
-	require.Len(t, b.etcd.turned, 2, "nothing was left out in between")
+	require.Len(t, b.etcd.turnCalls, 2)
+	require.NotEqual(t, b.etcd.turnCalls[0], b.etcd.turnCalls[1])
+	b.getPath("/readyz")
+	b.dc.Wake()
+	require.Len(t, b.etcd.turnCalls, 2, "nothing was left out in between")
 }

@@ -18,16 +18,16 @@ import (
 // thousandths of it. Measured on three-node control planes: the port opens after 0.2s, the first responses come after
 // 1.4s of 2.9s, and requests get 403 until shortly before the end.
 const (
-	startMin, startMax = 2800 * time.Millisecond, 4750 * time.Millisecond
-	portOpen           = 60
-	serveMin, serveMax = 420, 560
-	rolesMin, rolesMax = 640, 920
+	startMin, startMax                 = 2800 * time.Millisecond, 4750 * time.Millisecond
+	portOpenPermille                   = 60
+	serveMinPermille, serveMaxPermille = 420, 560
+	rolesMinPermille, rolesMaxPermille = 640, 920
 	// shutdownHookTimeout limits each pre-shutdown hook to twice the endpoint interval (kubernetesservice/controller.go
 	// Stop).
-	shutdownEtcdGrace    = 20 * time.Second
+	shutdownHookTimeout  = 20 * time.Second
 	repairTimeout        = time.Minute // as in ipallocator/controller/repair.go and RunUntil in server.go
 	repairRetry          = time.Second
-	readyPoll            = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
+	readyPollInterval    = 100 * time.Millisecond // as in Run in kubernetesservice/controller.go
 	exitFatal            = 255                    // the exit status of klog.Fatal
 	storageFactoryFailed = "command failed: error creating storage factory: context deadline exceeded"
 	repairFailed         = `PostStartHook "start-service-ip-repair-controllers" failed: ` +
@@ -38,41 +38,41 @@ const (
 func (s *Server) run(p *sim.Proc) {
 	began := p.Now()
 	pace := s.random.Between(startMin, startMax)
-	at := func(permille int64) time.Duration { // returns the time remaining until a startup milestone
+	untilMilestone := func(permille int64) time.Duration { // returns the time remaining until a startup milestone
 		return began.Add(pace * time.Duration(permille) / 1000).Sub(p.Now())
 	}
-	p.Sleep(at(portOpen))
+	p.Sleep(untilMilestone(portOpenPermille))
 	if !s.listen() || !s.connectEtcd(p) {
 		return
 	}
 	connected := p.Now()
-	began += connected - began.Add(pace*portOpen/1000) // time spent waiting for etcd does not count toward startup
+	began += connected - began.Add(pace*portOpenPermille/1000) // time spent waiting for etcd does not count toward startup
 	s.buildRegistries()
-	serve := serveMin + s.random.Int64N(serveMax-serveMin)
-	roles := rolesMin + s.random.Int64N(rolesMax-rolesMin)
-	p.Sleep(at(serve))
-	s.roles = slices.Contains(s.options.authorizationMode, "RBAC")
-	s.rolesKnown = !s.roles
+	serve := serveMinPermille + s.random.Int64N(serveMaxPermille-serveMinPermille)
+	roles := rolesMinPermille + s.random.Int64N(rolesMaxPermille-rolesMinPermille)
+	p.Sleep(untilMilestone(serve))
+	s.rbacEnabled = slices.Contains(s.options.authorizationMode, "RBAC")
+	s.rbacSynced = !s.rbacEnabled
 	s.readStaticTokens()
-	s.rolesMade = s.rolesKnown
+	s.rbacBootstrapped = s.rbacSynced
 	s.serve()
-	s.finishHooks(hooks, hookPriorityClasses, hookRepair, "bootstrap-controller", "apiservice-registration-controller",
+	s.finishHooks(postStartHooks, hookPriorityClasses, hookRepair, "bootstrap-controller", "apiservice-registration-controller",
 		"kube-apiserver-autoregistration")
 	s.scope.Go("repair", s.repairServiceIPs)
-	s.scope.Go("compactor", s.compact)
-	p.Sleep(at(roles))
-	s.learnRoles(p)
+	s.scope.Go("compactor", s.runCompactor)
+	p.Sleep(untilMilestone(roles))
+	s.awaitRBACSync(p)
 	s.bootstrap(p)
-	p.Sleep(at(1000))
+	p.Sleep(untilMilestone(1000))
 	s.awaitCaches(p)
 	s.hooksDone = true
-	s.view.note()
+	s.view.markChanged()
 	s.scope.Emit(sim.Event{Level: sim.Detail, Reason: "Serving", Object: "machine/" + s.machineName,
 		Message: "kube-apiserver on " + s.machineName + " has started up."})
 	s.scope.Go("kubernetes service", s.endpoints.run)
-	s.scope.Go("system namespaces", s.keepNamespaces)
-	s.scope.Go("identity", s.keepIdentity)
-	s.scope.Go("peer lease", s.keepPeerLease)
+	s.scope.Go("system namespaces", s.runNamespaceController)
+	s.scope.Go("identity", s.runIdentityLease)
+	s.scope.Go("peer lease", s.runPeerLease)
 }
 
 const hookRepair = "start-service-ip-repair-controllers"
@@ -90,9 +90,9 @@ func (s *Server) finishHooks(all []string, except ...string) {
 // more than 20s. A member that has had no quorum since it started does not respond, and counts as not connected.
 func (s *Server) connectEtcd(p *sim.Proc) bool {
 	s.etcdHealth = &etcdCheck{name: "etcd", server: s, client: s.newEtcdClient(), timeout: s.options.etcdHealthTimeout,
-		last: errUnfinished}
+		lastErr: errUnfinished}
 	s.etcdReadiness = &etcdCheck{name: "etcd-readiness", server: s, client: s.newEtcdClient(),
-		timeout: s.options.etcdReadyTimeout, last: errUnfinished}
+		timeout: s.options.etcdReadyTimeout, lastErr: errUnfinished}
 	if s.etcdHealth.client.WaitConnected(p, etcdDialTimeout) != nil {
 		s.process.Exit(1, storageFactoryFailed)
 		return false
@@ -121,12 +121,12 @@ func (s *Server) repairServiceIPs(p *sim.Proc) {
 }
 
 // awaitRBACSync waits until the watch caches of roles and bindings, which the authorizer reads, are ready.
-func (s *Server) learnRoles(p *sim.Proc) {
+func (s *Server) awaitRBACSync(p *sim.Proc) {
 	for _, r := range [...]*api.Resource{api.Roles, api.RoleBindings, api.ClusterRoles, api.ClusterRoleBindings} {
 		s.awaitCache(p, s.registryOf(r).cache)
 	}
-	s.rolesKnown = true
-	s.view.note()
+	s.rbacSynced = true
+	s.view.markChanged()
 }
 
 func (s *Server) awaitCaches(p *sim.Proc) {
@@ -151,7 +151,7 @@ func (s *Server) terminate() {
 		return
 	}
 	s.terminating = true
-	s.view.note()
+	s.view.markChanged()
 	s.scope.Go("shutdown", func(p *sim.Proc) {
 		began := p.Now()
 		s.preShutdown(p)
@@ -182,29 +182,29 @@ func (s *Server) preShutdown(p *sim.Proc) {
 	if s.etcd == nil {
 		return
 	}
-	s.endpoints.leave(p)
+	s.endpoints.removeSelf(p)
 	if s.release.Minor >= peersSince {
 		// Mirrors RemoveLease in pkg/controlplane/reconcilers/peer_endpoint_lease.go.
-		s.hook(p, "leave peers", func(p *sim.Proc) { _ = s.forget(p, peerLeases+s.machineName) })
+		s.runShutdownHook(p, "leave peers", func(p *sim.Proc) { _ = s.deleteLeaseKey(p, peerLeasePrefix+s.machineName) })
 	}
 }
 
 // runShutdownHook runs a pre-shutdown hook and waits for it for at most shutdownHookTimeout. Shutdown continues either
 // way, with its original trace cause.
-func (s *Server) hook(p *sim.Proc, name string, body func(p *sim.Proc)) {
+func (s *Server) runShutdownHook(p *sim.Proc, name string, body func(p *sim.Proc)) {
 	why := s.scope.Kernel().Cause()
 	done := sim.NewFuture[struct{}]()
 	s.scope.Go(name, func(p *sim.Proc) {
 		body(p)
 		done.Resolve(struct{}{}, nil)
 	})
-	_, _ = done.Await(p, shutdownEtcdGrace)
+	_, _ = done.Await(p, shutdownHookTimeout)
 	p.Because(why)
 }
 
 // deleteLeaseKey deletes an etcd key that advertises this server to others.
-func (s *Server) forget(p *sim.Proc, key string) error {
+func (s *Server) deleteLeaseKey(p *sim.Proc, key string) error {
 	_, err := s.etcd.Txn(p, &raft.TxnRequest{Success: []raft.RequestOp{{DeleteRange: &raft.DeleteRangeRequest{
-		Key: []byte(key)}}}}, shutdownEtcdGrace)
+		Key: []byte(key)}}}}, shutdownHookTimeout)
 	return err
 }

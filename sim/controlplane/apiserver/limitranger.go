@@ -22,12 +22,12 @@ import (
 const limitRangerAnnotation = "kubernetes.io/limit-ranger"
 
 // limitRangeItems returns the limits of all LimitRanges in the request's namespace.
-func (q *request) limits() []corev1.LimitRangeItem {
-	if !q.plugin("LimitRanger") {
+func (q *request) limitRangeItems() []corev1.LimitRangeItem {
+	if !q.pluginEnabled("LimitRanger") {
 		return nil
 	}
 	var all []corev1.LimitRangeItem
-	for _, item := range q.inNamespace(api.LimitRanges) {
+	for _, item := range q.cachedInNamespace(api.LimitRanges) {
 		all = append(all, item.(*corev1.LimitRange).Spec.Limits...)
 	}
 	return all
@@ -35,28 +35,28 @@ func (q *request) limits() []corev1.LimitRangeItem {
 
 // defaultResources applies the namespace's default requests and limits to containers that do not set them.
 func (q *request) defaultResources(pod *corev1.Pod) {
-	var told []string
-	for _, limit := range q.limits() {
+	var changes []string
+	for _, limit := range q.limitRangeItems() {
 		if limit.Type != corev1.LimitTypeContainer {
 			continue
 		}
 		for i := range pod.Spec.Containers {
-			told = append(told, completeResources(&pod.Spec.Containers[i], &limit, "container ")...)
+			changes = append(changes, applyResourceDefaults(&pod.Spec.Containers[i], &limit, "container ")...)
 		}
 		for i := range pod.Spec.InitContainers {
-			told = append(told, completeResources(&pod.Spec.InitContainers[i], &limit, "init container ")...)
+			changes = append(changes, applyResourceDefaults(&pod.Spec.InitContainers[i], &limit, "init container ")...)
 		}
 	}
-	if len(told) > 0 {
+	if len(changes) > 0 {
 		if pod.Annotations == nil {
 			pod.Annotations = map[string]string{}
 		}
-		pod.Annotations[limitRangerAnnotation] = "LimitRanger plugin set: " + strings.Join(told, "; ")
+		pod.Annotations[limitRangerAnnotation] = "LimitRanger plugin set: " + strings.Join(changes, "; ")
 	}
 }
 
-func completeResources(c *corev1.Container, limit *corev1.LimitRangeItem, kind string) []string {
-	var told []string
+func applyResourceDefaults(c *corev1.Container, limit *corev1.LimitRangeItem, kind string) []string {
+	var changes []string
 	for _, half := range [...]struct {
 		of   *corev1.ResourceList
 		from corev1.ResourceList
@@ -75,77 +75,77 @@ func completeResources(c *corev1.Container, limit *corev1.LimitRangeItem, kind s
 			set = append(set, string(name))
 		}
 		if len(set) > 0 {
-			told = append(told, strings.Join(set, ", ")+half.name+kind+c.Name)
+			changes = append(changes, strings.Join(set, ", ")+half.name+kind+c.Name)
 		}
 	}
-	return told
+	return changes
 }
 
 // enforceLimits rejects a pod or PVC that violates its namespace's LimitRanges.
 func (q *request) enforceLimits(obj api.Object) error {
-	var wrong []error
-	for _, limit := range q.limits() {
+	var errs []error
+	for _, limit := range q.limitRangeItems() {
 		switch o := obj.(type) {
 		case *corev1.Pod:
 			switch limit.Type {
 			case corev1.LimitTypeContainer:
 				for _, c := range slices.Concat(o.Spec.Containers, o.Spec.InitContainers) {
-					wrong = append(wrong, outside(&limit, c.Resources.Requests, c.Resources.Limits)...)
+					errs = append(errs, limitViolations(&limit, c.Resources.Requests, c.Resources.Limits)...)
 				}
 			case corev1.LimitTypePod:
-				wrong = append(wrong, outside(&limit, quota.Total(&o.Spec, quota.Requests),
+				errs = append(errs, limitViolations(&limit, quota.Total(&o.Spec, quota.Requests),
 					quota.Total(&o.Spec, quota.Limits))...)
 			}
 		case *corev1.PersistentVolumeClaim:
 			if limit.Type == corev1.LimitTypePersistentVolumeClaim {
-				wrong = append(wrong, outside(&limit, o.Spec.Resources.Requests, nil)...)
+				errs = append(errs, limitViolations(&limit, o.Spec.Resources.Requests, nil)...)
 			}
 		}
 	}
-	if len(wrong) == 0 {
+	if len(errs) == 0 {
 		return nil
 	}
-	return q.forbidden("%w", utilerrors.NewAggregate(wrong))
+	return q.forbidden("%w", utilerrors.NewAggregate(errs))
 }
 
 // limitViolations returns an error for each way in which requests and limits violate a LimitRangeItem.
-func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList) []error {
-	var wrong []error
-	say := func(words ...string) { wrong = append(wrong, errors.New(strings.Join(words, ""))) }
+func limitViolations(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList) []error {
+	var errs []error
+	addError := func(words ...string) { errs = append(errs, errors.New(strings.Join(words, ""))) }
 	per := " per " + string(limit.Type) + " is "
 	for _, name := range quota.Names(limit.Min) {
 		least := limit.Min[name]
 		request := requests[name]
-		requested := has(requests, name)
+		requested := hasResource(requests, name)
 		most := limits[name]
-		limited := has(limits, name)
+		limited := hasResource(limits, name)
 		what := "minimum " + string(name) + " usage" + per + least.String()
 		switch {
 		case !requested:
-			say(what, ".  No request is specified")
+			addError(what, ".  No request is specified")
 		case request.Cmp(least) < 0:
-			say(what, ", but request is ", request.String())
+			addError(what, ", but request is ", request.String())
 		case limited && most.Cmp(least) < 0:
-			say(what, ", but limit is ", most.String())
+			addError(what, ", but limit is ", most.String())
 		}
 	}
 	for _, name := range quota.Names(limit.Max) {
 		top := limit.Max[name]
 		request := requests[name]
-		requested := has(requests, name)
+		requested := hasResource(requests, name)
 		most := limits[name]
-		limited := has(limits, name)
+		limited := hasResource(limits, name)
 		what := "maximum " + string(name) + " usage" + per + top.String()
 		ofClaim := limit.Type == corev1.LimitTypePersistentVolumeClaim
 		switch {
 		case ofClaim && !requested:
-			say(what, ".  No request is specified")
+			addError(what, ".  No request is specified")
 		case !ofClaim && !limited:
-			say(what, ".  No limit is specified")
+			addError(what, ".  No limit is specified")
 		case !ofClaim && most.Cmp(top) > 0:
-			say(what, ", but limit is ", most.String())
+			addError(what, ", but limit is ", most.String())
 		case requested && request.Cmp(top) > 0:
-			say(what, ", but request is ", request.String())
+			addError(what, ", but request is ", request.String())
 		}
 	}
 	for _, name := range quota.Names(limit.MaxLimitRequestRatio) {
@@ -155,25 +155,25 @@ func outside(limit *corev1.LimitRangeItem, requests, limits corev1.ResourceList)
 		what := string(name) + " max limit to request ratio" + per + ratio.String()
 		switch {
 		case request.IsZero():
-			say(what, ", but no request is specified or request is 0")
+			addError(what, ", but no request is specified or request is 0")
 		case most.IsZero():
-			say(what, ", but no limit is specified or limit is 0")
+			addError(what, ", but no limit is specified or limit is 0")
 		default:
-			if is := new(big.Rat).Quo(exactly(most), exactly(request)); is.Cmp(exactly(ratio)) > 0 {
-				say(what, ", but provided ratio is ", is.FloatString(6))
+			if is := new(big.Rat).Quo(quantityToRat(most), quantityToRat(request)); is.Cmp(quantityToRat(ratio)) > 0 {
+				addError(what, ", but provided ratio is ", is.FloatString(6))
 			}
 		}
 	}
-	return wrong
+	return errs
 }
 
-func has(list corev1.ResourceList, name corev1.ResourceName) bool {
+func hasResource(list corev1.ResourceList, name corev1.ResourceName) bool {
 	_, is := list[name]
 	return is
 }
 
 // quantityToRat converts a quantity to an exact rational number.
-func exactly(q resource.Quantity) *big.Rat {
+func quantityToRat(q resource.Quantity) *big.Rat {
 	number, _ := new(big.Rat).SetString(q.AsDec().String())
 	return cmp.Or(number, new(big.Rat))
 }

@@ -11,40 +11,40 @@ import (
 // options holds the kube-apiserver flags that ksim models, with their v1.36 defaults (cmd/kube-apiserver/app/options,
 // pkg/kubeapiserver/options, apiserver pkg/server/options).
 type options struct {
-	etcdServers         []string
-	etcdCAFile          string
-	etcdCertFile        string
-	tlsCertFile         string
-	advertiseAddress    string
-	securePort          int
-	clientCAFile        string
-	tokenAuthFile       string
-	authorizationMode   []string
-	requestTimeout      time.Duration
-	minRequestTimeout   int
-	etcdHealthTimeout   time.Duration
-	etcdReadyTimeout    time.Duration
-	compactionInterval  time.Duration
-	eventTTL            time.Duration
-	leaseReuse          int64 // the value of --lease-reuse-duration-seconds
-	watchCache          bool
-	anonymousAuth       bool
-	shutdownDelay       time.Duration
-	watchTermination    time.Duration
-	livezGrace          time.Duration
-	notReadySeconds     int64
-	unreachableSeconds  int64
-	serviceCIDR         string
-	nodePortRange       string
-	endpointReconciler  string
-	enabledPlugins      []string
-	disabledPlugins     []string
-	enableGC            bool
-	aggregatorRouting   bool
-	serviceNodePort     int
-	storageInitTimeout  time.Duration
-	defaultWatchCacheSz int
-	issuers             []string
+	etcdServers           []string
+	etcdCAFile            string
+	etcdCertFile          string
+	tlsCertFile           string
+	advertiseAddress      string
+	securePort            int
+	clientCAFile          string
+	tokenAuthFile         string
+	authorizationMode     []string
+	requestTimeout        time.Duration
+	minRequestTimeout     int
+	etcdHealthTimeout     time.Duration
+	etcdReadyTimeout      time.Duration
+	compactionInterval    time.Duration
+	eventTTL              time.Duration
+	leaseReuse            int64 // the value of --lease-reuse-duration-seconds
+	watchCache            bool
+	anonymousAuth         bool
+	shutdownDelay         time.Duration
+	watchTermination      time.Duration
+	livezGrace            time.Duration
+	notReadySeconds       int64
+	unreachableSeconds    int64
+	serviceCIDR           string
+	nodePortRange         string
+	endpointReconciler    string
+	enabledPlugins        []string
+	disabledPlugins       []string
+	enableGC              bool
+	aggregatorRouting     bool
+	serviceNodePort       int
+	storageInitTimeout    time.Duration
+	defaultWatchCacheSize int
+	issuers               []string
 }
 
 // newFlags declares kube-apiserver's flags. Parsing them fills in o.
@@ -68,7 +68,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.Int64Var(&o.leaseReuse, "lease-reuse-duration-seconds", 60, "")
 	f.BoolVar(&o.anonymousAuth, "anonymous-auth", true, "")
 	f.BoolVar(&o.watchCache, "watch-cache", true, "")
-	f.IntVar(&o.defaultWatchCacheSz, "default-watch-cache-size", 100, "")
+	f.IntVar(&o.defaultWatchCacheSize, "default-watch-cache-size", 100, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
 	f.DurationVar(&o.watchTermination, "shutdown-watch-termination-grace-period", 0, "")
 	f.DurationVar(&o.livezGrace, "livez-grace-period", 0, "")
@@ -78,8 +78,8 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.StringVar(&o.nodePortRange, "service-node-port-range", "30000-32767", "")
 	f.StringVar(&o.endpointReconciler, "endpoint-reconciler-type", "lease", "")
 	f.IntVar(&o.serviceNodePort, "kubernetes-service-node-port", 0, "")
-	f.Var(pluginList{&o.enabledPlugins, missingPlugins}, "enable-admission-plugins", "")
-	f.Var(pluginList{&o.disabledPlugins, fixedPlugins}, "disable-admission-plugins", "")
+	f.Var(pluginList{&o.enabledPlugins, unimplementedPlugins}, "enable-admission-plugins", "")
+	f.Var(pluginList{&o.disabledPlugins, alwaysOnPlugins}, "disable-admission-plugins", "")
 	f.Check(o.checkPlugins, "enable-admission-plugins", "disable-admission-plugins")
 	f.BoolVar(&o.enableGC, "enable-garbage-collector", true, "")
 	f.BoolVar(&o.aggregatorRouting, "enable-aggregator-routing", false, "")
@@ -97,7 +97,7 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 }
 
 // validate checks the flag values and returns the same errors as kube-apiserver.
-func (o *options) check() error {
+func (o *options) validate() error {
 	switch {
 	case len(o.etcdServers) == 0:
 		return fmt.Errorf("--etcd-servers must be specified")
@@ -118,7 +118,7 @@ func (o *options) check() error {
 
 // checkFiles returns an error if a file that the server needs at startup is missing. It checks them in upstream's order
 // (cmd/kube-apiserver/app/server.go, pkg/controlplane/instance.go, v1.36).
-func (o *options) missingFile(p *hardware.Process) error {
+func (o *options) checkFiles(p *hardware.Process) error {
 	for _, path := range [...]string{o.tlsCertFile, o.clientCAFile, o.etcdCAFile, o.etcdCertFile, o.tokenAuthFile} {
 		if path == "" {
 			continue

@@ -17,12 +17,14 @@ import (
 
 // isUserFacing reports whether the client is kubectl or an external client. Only those read the warnings and conditions
 // that cluster components ignore.
-func (q *request) forPeople() bool { return q.Outside || strings.HasPrefix(q.UserAgent, "kubectl/") }
+func (q *request) isUserFacing() bool {
+	return q.External || strings.HasPrefix(q.UserAgent, "kubectl/")
+}
 
 // sendWatchHeaders notifies an external client that its watch is open.
-func (q *request) accept() {
-	if q.Outside && !q.accepted {
-		q.accepted = true
+func (q *request) sendWatchHeaders() {
+	if q.External && !q.headersSent {
+		q.headersSent = true
 		q.call.Send(&api.Response{Status: 200, Release: q.server.release})
 	}
 }
@@ -33,21 +35,21 @@ func (q *request) watchList(p *sim.Proc) {
 	own.Limit, own.Continue = 0, ""
 	q.Request = &own
 	if q.cache != nil && !q.cache.ready && q.server.release.ResilientWatchCacheInitialization {
-		q.call.Fail(q.cache.notReady())
+		q.call.Fail(q.cache.notReadyError())
 		return
 	}
 	list, err := q.list(p)
 	if q.call.Done() {
 		return
 	}
-	q.accept()
+	q.sendWatchHeaders()
 	if err != nil {
 		q.call.Send(&api.WatchEvent{Type: api.Error, Err: err})
 		q.call.Reply(&api.Response{Status: 200})
 		return
 	}
-	w := &watcher{call: q.call, tables: q.tables()}
-	q.sendItems(w, list.Items)
+	w := &watcher{call: q.call, tableRequest: q.tableRequest()}
+	q.sendInitialEvents(w, list.Items)
 	if q.AllowWatchBookmarks {
 		end := q.Resource.New()
 		end.SetResourceVersion(list.ResourceVersion)
@@ -62,11 +64,11 @@ func (q *request) watchList(p *sim.Proc) {
 func (s *Server) metrics() *api.Response {
 	stored := map[string]int{}
 	for _, c := range s.caches {
-		if c.listed != 0 {
+		if c.listRevision != 0 {
 			stored[c.resource.GroupResource().String()] = len(c.objects)
 		}
 	}
-	return &api.Response{Status: 200, Release: s.release, Body: s.version(), Stored: stored}
+	return &api.Response{Status: 200, Release: s.release, Body: s.versionJSON(), ObjectCounts: stored}
 }
 
 // put handles a PUT from an external client. It creates a missing object if the resource allows that
@@ -87,11 +89,11 @@ func (q *request) put(p *sim.Proc) (*api.Response, error) {
 	own.Object = fresh
 	q.Request = &own
 	fresh.SetResourceVersion("")
-	if who, held := subjectOf(&own); held && q.server.roles {
+	if who, held := subjectOf(&own); held && q.server.rbacEnabled {
 		a := actionOf(&own)
 		a.name = own.Name
-		if allowed, err := q.server.may(p, who, a); !allowed {
-			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, a.refusal(who.name, err))
+		if allowed, err := q.server.isAllowed(p, who, a); !allowed {
+			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, a.forbiddenError(who.name, err))
 		}
 	}
 	return q.createObject(p)
@@ -99,7 +101,7 @@ func (q *request) put(p *sim.Proc) (*api.Response, error) {
 
 // requiresResourceVersion reports whether an external client must set resourceVersion to update this resource. ksim's
 // kubectl is exempt, because it skips the GET with which the real kubectl fetches the version.
-func (q *request) alwaysConditional() bool {
+func (q *request) requiresResourceVersion() bool {
 	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
 }
 
@@ -118,7 +120,7 @@ func (s *Server) whenCached(r *api.Resource, next func()) {
 }
 
 // onCRDChanged closes the watches of a custom resource whose CRD was deleted or has a new spec.
-func (s *Server) definitionChanged(ev *cacheEvent) {
+func (s *Server) onCRDChanged(ev *cacheEvent) {
 	c := s.catalog.definitions
 	g := s.custom.registries[schema.ParseGroupResource(ev.namesIn(c.resource).name)]
 	if g != nil && g.cache != nil && ev.previous != nil &&

@@ -50,7 +50,7 @@ func (q *request) checkPatch() error {
 	if len(q.Patch) > maxRequestBytes {
 		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxRequestBytes))
 	}
-	if q.FieldManager == "" && !q.Force && !q.applies() {
+	if q.FieldManager == "" && !q.Force && !q.isApply() {
 		return nil
 	}
 	options := &metav1.PatchOptions{FieldManager: q.FieldManager}
@@ -65,44 +65,44 @@ func (q *request) checkPatch() error {
 
 // patchedObject returns the result of applying a non-apply patch to an object or its Scale. It does not modify
 // existing.
-func (q *request) patched(existing api.Object) (next api.Object, err error) {
-	defer answerPanic(&err)
+func (q *request) patchedObject(existing api.Object) (next api.Object, err error) {
+	defer recoverPatchPanic(&err)
 	existing = q.Resource.InVersion(existing)
 	if next = q.Resource.New(); q.Subresource == "scale" {
 		next = api.Scales().New()
 	} else if q.View != nil {
 		next = q.View.New()
-		if existing, err = q.View.Show(existing); err != nil {
+		if existing, err = q.View.FromStorage(existing); err != nil {
 			return nil, apierrors.NewInternalError(err)
 		}
 	}
 	if q.PatchType == types.StrategicMergePatchType {
-		err = q.strategic(existing, next)
+		err = q.strategicMergePatch(existing, next)
 	} else {
-		err = q.jsonPatched(existing, next)
+		err = q.patchAsJSON(existing, next)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return q.fromPatch(next)
+	return q.finishPatch(next)
 }
 
 // recoverPatchPanic converts a panic into a 500 error. The patch libraries panic on some malformed patches, which a
 // real server survives (apiserver pkg/server/filters/wrap.go, v0.36). Defer it only in functions that never block.
-func answerPanic(err *error) {
+func recoverPatchPanic(err *error) {
 	if v := recover(); v != nil {
 		*err = apierrors.NewInternalError(fmt.Errorf("the patch cannot be applied: %v", v))
 	}
 }
 
 // finishPatch checks the name of a patched object and converts it to the storage version.
-func (q *request) fromPatch(next api.Object) (api.Object, error) {
+func (q *request) finishPatch(next api.Object) (api.Object, error) {
 	if err := q.checkName(next); err != nil || q.View == nil || q.Subresource == "scale" {
 		return next, err
 	}
-	read, err := q.View.Store(next)
+	read, err := q.View.ToStorage(next)
 	if err == nil && q.validatesFields() {
-		err = q.judgeFields(read.Unknown, nil)
+		err = q.handleStrictErrors(read.Unknown, nil)
 	}
 	if err != nil {
 		return nil, invalidPatch(string(q.Patch), err)
@@ -128,10 +128,10 @@ func (q *request) checkName(obj api.Object) error {
 		obj.GetName(), q.Name))
 }
 
-func (q *request) strategic(existing, next api.Object) error {
+func (q *request) strategicMergePatch(existing, next api.Object) error {
 	u, untyped := next.(*unstructured.Unstructured)
 	was := existing.GetObjectKind().GroupVersionKind()
-	var lookup strategicpatch.LookupPatchMeta = onlyMetadata{top: true}
+	var lookup strategicpatch.LookupPatchMeta = metadataOnlyPatchMeta{top: true}
 	if untyped {
 		existing = api.Copy(existing) // the patch library modifies an unstructured object's maps
 	} else {
@@ -142,7 +142,7 @@ func (q *request) strategic(existing, next api.Object) error {
 		return apierrors.NewInternalError(err)
 	}
 	patch := map[string]any{}
-	odd, err := q.decodeJSON(q.Patch, &patch)
+	strictErrs, err := q.decodeJSON(q.Patch, &patch)
 	if err != nil {
 		return apierrors.NewBadRequest(err.Error())
 	}
@@ -165,9 +165,9 @@ func (q *request) strategic(existing, next api.Object) error {
 		err = runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(merged, next, q.validatesFields())
 	}
 	if strict, unknown := runtime.AsStrictDecodingError(err); unknown {
-		odd, err = append(odd, strict.Errors()...), nil
+		strictErrs, err = append(strictErrs, strict.Errors()...), nil
 	}
-	if err = q.judgeFields(odd, err); err != nil {
+	if err = q.handleStrictErrors(strictErrs, err); err != nil {
 		return invalidPatch(fmt.Sprintf("%+v", patch), err)
 	}
 	return nil
@@ -175,40 +175,40 @@ func (q *request) strategic(existing, next api.Object) error {
 
 // metadataOnlyPatchMeta provides patch metadata for built-in kinds that have no Go type in ksim. Only the lists in
 // their metadata are merged.
-type onlyMetadata struct{ top bool }
+type metadataOnlyPatchMeta struct{ top bool }
 
-func (m onlyMetadata) LookupPatchMetadataForStruct(key string) (strategicpatch.LookupPatchMeta,
+func (m metadataOnlyPatchMeta) LookupPatchMetadataForStruct(key string) (strategicpatch.LookupPatchMeta,
 	strategicpatch.PatchMeta, error) {
 	if m.top && key == "metadata" {
 		lookup, err := strategicpatch.NewPatchMetaFromStruct(metav1.ObjectMeta{})
 		return lookup, strategicpatch.PatchMeta{}, err
 	}
-	return onlyMetadata{}, strategicpatch.PatchMeta{}, nil
+	return metadataOnlyPatchMeta{}, strategicpatch.PatchMeta{}, nil
 }
 
-func (onlyMetadata) LookupPatchMetadataForSlice(string) (strategicpatch.LookupPatchMeta, strategicpatch.PatchMeta,
+func (metadataOnlyPatchMeta) LookupPatchMetadataForSlice(string) (strategicpatch.LookupPatchMeta, strategicpatch.PatchMeta,
 	error) {
-	return onlyMetadata{}, strategicpatch.PatchMeta{}, nil
+	return metadataOnlyPatchMeta{}, strategicpatch.PatchMeta{}, nil
 }
 
-func (onlyMetadata) Name() string { return "object" }
+func (metadataOnlyPatchMeta) Name() string { return "object" }
 
-func (q *request) jsonPatched(existing, next api.Object) error {
+func (q *request) patchAsJSON(existing, next api.Object) error {
 	document, err := json.Marshal(existing)
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	var odd, unknown []error
+	var strictErrs, unknown []error
 	if q.PatchType == types.MergePatchType {
-		document, odd, err = q.mergePatched(document)
+		document, strictErrs, err = q.applyMergePatch(document)
 	} else {
-		document, odd, err = q.operatedOn(document)
+		document, strictErrs, err = q.applyJSONPatch(document)
 	}
 	if err != nil {
 		return err
 	}
 	if unknown, err = q.decodeJSON(document, next); err == nil && q.validatesFields() {
-		for _, path := range q.Resource.Conform(next) {
+		for _, path := range q.Resource.DefaultAndPrune(next) {
 			unknown = append(unknown, fmt.Errorf("unknown field %q", path))
 		}
 	}
@@ -216,23 +216,23 @@ func (q *request) jsonPatched(existing, next api.Object) error {
 	if err == nil && is.Kind != "" && is.Version != "" && is != was && is != q.Resource.GVK {
 		err = fmt.Errorf("no kind %q is registered for version %q", is.Kind, is.GroupVersion())
 	}
-	if err = q.judgeFields(append(odd, unknown...), err); err != nil {
+	if err = q.handleStrictErrors(append(strictErrs, unknown...), err); err != nil {
 		return invalidPatch(string(document), err)
 	}
 	return nil
 }
 
 // applyMergePatch applies a JSON merge patch. strictErrs reports duplicate fields in the patch.
-func (q *request) mergePatched(document []byte) (patched []byte, odd []error, err error) {
+func (q *request) applyMergePatch(document []byte) (patched []byte, strictErrs []error, err error) {
 	if q.validatesFields() {
-		if odd, err = q.decodeJSON(q.Patch, &map[string]any{}); err != nil {
+		if strictErrs, err = q.decodeJSON(q.Patch, &map[string]any{}); err != nil {
 			return nil, nil, apierrors.NewBadRequest("error decoding patch: " + err.Error())
 		}
 	}
 	if patched, err = jsonpatch.MergePatch(document, q.Patch); err != nil {
 		return nil, nil, apierrors.NewBadRequest(err.Error())
 	}
-	return patched, odd, nil
+	return patched, strictErrs, nil
 }
 
 // jsonPatchOp is one operation of a JSON patch. Its type name appears in error messages, so it must match upstream's.
@@ -244,14 +244,14 @@ type jsonPatchOp struct {
 }
 
 // applyJSONPatch applies a JSON patch. strictErrs reports unknown or duplicate fields in its operations.
-func (q *request) operatedOn(document []byte) (patched []byte, odd []error, err error) {
+func (q *request) applyJSONPatch(document []byte) (patched []byte, strictErrs []error, err error) {
 	if q.validatesFields() {
-		if odd, err = q.decodeJSON(q.Patch, &[]jsonPatchOp{}); err != nil {
+		if strictErrs, err = q.decodeJSON(q.Patch, &[]jsonPatchOp{}); err != nil {
 			return nil, nil, apierrors.NewBadRequest("error decoding patch: " +
 				strings.ReplaceAll(err.Error(), "apiserver.jsonPatchOp", "handlers.jsonPatchOp"))
 		}
-		for i := range odd {
-			odd[i] = errors.New("json patch " + odd[i].Error())
+		for i := range strictErrs {
+			strictErrs[i] = errors.New("json patch " + strictErrs[i].Error())
 		}
 	}
 	patch, err := jsonpatch.DecodePatch(q.Patch)
@@ -265,7 +265,7 @@ func (q *request) operatedOn(document []byte) (patched []byte, odd []error, err 
 	if patched, err = api.ApplyJSONPatch(patch, document); err != nil {
 		return nil, nil, unprocessable(err)
 	}
-	return patched, odd, nil
+	return patched, strictErrs, nil
 }
 
 func (q *request) validatesFields() bool {
@@ -274,7 +274,7 @@ func (q *request) validatesFields() bool {
 
 // decodeJSON unmarshals text. If the client requested field validation, it also returns errors for unknown and
 // duplicate fields.
-func (q *request) decodeJSON(text []byte, into any) (odd []error, err error) {
+func (q *request) decodeJSON(text []byte, into any) (strictErrs []error, err error) {
 	if q.validatesFields() {
 		return kjson.UnmarshalStrict(text, into)
 	}
@@ -283,19 +283,19 @@ func (q *request) decodeJSON(text []byte, into any) (odd []error, err error) {
 
 // handleStrictErrors returns the decoding error, if any. Unknown or duplicate fields are an error under strict field
 // validation and become warnings otherwise.
-func (q *request) judgeFields(odd []error, decoding error) error {
+func (q *request) handleStrictErrors(strictErrs []error, decoding error) error {
 	switch {
-	case decoding != nil || len(odd) == 0:
+	case decoding != nil || len(strictErrs) == 0:
 		return decoding
 	case q.FieldValidation == metav1.FieldValidationStrict:
-		return runtime.NewStrictDecodingError(odd)
+		return runtime.NewStrictDecodingError(strictErrs)
 	}
-	q.warnOfFields(odd...)
+	q.addFieldWarnings(strictErrs...)
 	return nil
 }
 
-func (q *request) warnOfFields(odd ...error) {
-	for _, problem := range odd {
+func (q *request) addFieldWarnings(strictErrs ...error) {
+	for _, problem := range strictErrs {
 		if !slices.Contains(q.warnings, problem.Error()) { // avoid duplicate warnings when the patch is retried
 			q.warnings = append(q.warnings, problem.Error())
 		}

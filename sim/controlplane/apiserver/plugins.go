@@ -21,11 +21,11 @@ import (
 // Admission plugin names, in three groups: those that the flags control, those that ksim always runs, and those that it
 // does not implement.
 const (
-	switchedPlugins = "AlwaysAdmit AlwaysPullImages DefaultIngressClass DefaultStorageClass DefaultTolerationSeconds " +
+	configurablePlugins = "AlwaysAdmit AlwaysPullImages DefaultIngressClass DefaultStorageClass DefaultTolerationSeconds " +
 		"LimitRanger MutatingAdmissionWebhook PodNodeSelector PodSecurity ResourceQuota ServiceAccount " +
 		"StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
-	fixedPlugins   = "NamespaceExists NamespaceLifecycle PodTopologyLabels Priority RuntimeClass"
-	missingPlugins = "AlwaysDeny CertificateApproval CertificateSigning CertificateSubjectRestriction " +
+	alwaysOnPlugins      = "NamespaceExists NamespaceLifecycle PodTopologyLabels Priority RuntimeClass"
+	unimplementedPlugins = "AlwaysDeny CertificateApproval CertificateSigning CertificateSubjectRestriction " +
 		"ClusterTrustBundleAttest DenyEscalatingExec DenyExecOnPrivileged DenyServiceExternalIPs EventRateLimit " +
 		"ExtendedResourceToleration ImagePolicyWebhook Initializers JobValidation LimitPodHardAntiAffinityTopology " +
 		"MutatingAdmissionPolicy NamespaceAutoProvision NodeDeclaredFeatureValidator NodeRestriction " +
@@ -36,8 +36,8 @@ const (
 
 // pluginList is the flag value of --enable-admission-plugins or --disable-admission-plugins.
 type pluginList struct {
-	names       *[]string
-	ineffectual string // space-separated plugins on which this flag has no effect in ksim
+	names   *[]string
+	ignored string // space-separated plugins on which this flag has no effect in ksim
 }
 
 func (l pluginList) String() string { return strings.Join(*l.names, ",") }
@@ -52,14 +52,14 @@ func (l pluginList) Set(text string) error {
 // Ignored returns the listed plugins on which the flag has no effect in ksim.
 func (l pluginList) Ignored() []string {
 	return slices.DeleteFunc(slices.Clone(*l.names), func(name string) bool {
-		return !slices.Contains(strings.Fields(l.ineffectual), name)
+		return !slices.Contains(strings.Fields(l.ignored), name)
 	})
 }
 
 // checkPlugins rejects plugin names that are unknown or both enabled and disabled (apiserver
 // pkg/server/options/admission.go Validate).
 func (o *options) checkPlugins() error {
-	known := strings.Fields(switchedPlugins + " " + fixedPlugins + " " + missingPlugins)
+	known := strings.Fields(configurablePlugins + " " + alwaysOnPlugins + " " + unimplementedPlugins)
 	for i, name := range slices.Concat(o.enabledPlugins, o.disabledPlugins) {
 		enabled := i < len(o.enabledPlugins)
 		switch {
@@ -89,7 +89,7 @@ func (q *request) admitOptional(p *sim.Proc, pod *corev1.Pod) error {
 	if !slices.Contains(enabled, "PodNodeSelector") {
 		return nil
 	}
-	ns, err := q.namespace(p)
+	ns, err := q.getNamespace(p)
 	if err != nil {
 		return err
 	}
@@ -107,11 +107,11 @@ func (q *request) admitOptional(p *sim.Proc, pod *corev1.Pod) error {
 // defaultIngressClass assigns the newest default IngressClass to an Ingress that does not specify one.
 func (q *request) defaultIngressClass(ingress *networkingv1.Ingress) {
 	if _, old := ingress.Annotations["kubernetes.io/ingress.class"]; old || ingress.Spec.IngressClassName != nil ||
-		!q.plugin("DefaultIngressClass") {
+		!q.pluginEnabled("DefaultIngressClass") {
 		return
 	}
 	var newest *networkingv1.IngressClass
-	for _, obj := range q.server.cached(api.IngressClasses) {
+	for _, obj := range q.server.cachedObjects(api.IngressClasses) {
 		class := obj.(*networkingv1.IngressClass)
 		if class.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true" &&
 			(newest == nil || newest.CreationTimestamp.Before(&class.CreationTimestamp)) {

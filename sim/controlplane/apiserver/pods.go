@@ -28,15 +28,15 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 	if binding.Name != q.Name {
 		return nil, apierrors.NewBadRequest("name in URL does not match name in Binding object")
 	}
-	refuse := func(format string, args ...any) (change, error) {
-		return change{}, apierrors.NewConflict(schema.GroupResource{Resource: "pods/binding"}, q.Name,
+	refuse := func(format string, args ...any) (updateAction, error) {
+		return updateAction{}, apierrors.NewConflict(schema.GroupResource{Resource: "pods/binding"}, q.Name,
 			fmt.Errorf(format, args...))
 	}
-	_, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
+	_, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		old := existing.(*corev1.Pod)
 		switch {
 		case binding.UID != "" && binding.UID != old.UID:
-			return change{}, q.conflict(uidMismatch(binding.UID, old.UID))
+			return updateAction{}, q.conflict(uidMismatch(binding.UID, old.UID))
 		case old.DeletionTimestamp != nil:
 			return refuse("pod %s is being deleted, cannot be assigned to a host", old.Name)
 		case old.Spec.NodeName != "":
@@ -47,7 +47,7 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 		next := *old // a shallow copy: nested fields are shared and must be replaced, not modified
 		pod := &next
 		pod.Spec.NodeName = binding.Target.Name
-		if q.server.release.Minor >= podTopologyLabels { // feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
+		if q.server.release.Minor >= podTopologyLabelsMinor { // feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
 			pod.Status.NominatedNodeName = ""
 		}
 		if len(binding.Annotations) > 0 {
@@ -62,7 +62,7 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 		pod.Labels = q.withTopology(pod.Labels, pod.Spec.NodeName)
 		pod.Status.Conditions = append(make([]corev1.PodCondition, 0, len(pod.Status.Conditions)+1), pod.Status.Conditions...)
 		setPodCondition(pod, corev1.PodCondition{Type: corev1.PodScheduled, Status: corev1.ConditionTrue}, q.server.now())
-		return change{object: pod}, nil
+		return updateAction{object: pod}, nil
 	})
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (q *request) scaleOf(obj api.Object) (*autoscalingv1.Scale, error) {
 	if u, custom := obj.(*unstructured.Unstructured); custom {
 		return scale, q.customScale(u, scale)
 	}
-	wanted, is, selector := scaleParts(obj)
+	wanted, is, selector := scaleFields(obj)
 	if wanted == nil {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("%T has no scale", obj))
 	}
@@ -131,7 +131,7 @@ func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1
 	return nil
 }
 
-func scaleParts(obj api.Object) (wanted **int32, is int32, selector *metav1.LabelSelector) {
+func scaleFields(obj api.Object) (wanted **int32, is int32, selector *metav1.LabelSelector) {
 	switch o := obj.(type) {
 	case *appsv1.Deployment:
 		return &o.Spec.Replicas, o.Status.Replicas, o.Spec.Selector
@@ -151,38 +151,38 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("expected input object type to be Scale, but %T", q.Object))
 	}
 	var o *ownership
-	stored, err := q.update(p, "Updated", func(existing api.Object) (change, error) {
+	stored, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		scale, err := q.scaleOf(existing)
 		if err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
 		o = q.ownershipOf(existing)
-		wanted, err := q.wantedBy(o, existing, scale)
+		wanted, err := q.desiredWithOwnership(o, existing, scale)
 		if err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
 		if v := wanted.GetResourceVersion(); v != "" && v != existing.GetResourceVersion() {
-			return change{}, q.conflict(optimisticLock)
+			return updateAction{}, q.conflict(optimisticLockMessage)
 		}
 		next, replicas := existing.DeepCopyObject().(api.Object), wanted.(*autoscalingv1.Scale).Spec.Replicas
 		if replicas < 0 {
-			return change{}, api.Invalid(api.Scales(), q.Name,
+			return updateAction{}, api.Invalid(api.Scales(), q.Name,
 				validation.ValidateNonnegativeField(int64(replicas), field.NewPath("spec", "replicas")))
 		}
 		if u, custom := next.(*unstructured.Unstructured); !custom {
-			place, _, _ := scaleParts(next)
+			place, _, _ := scaleFields(next)
 			*place = &replicas
 		} else if err := unstructured.SetNestedField(u.Object, int64(replicas), q.Resource.ReplicasPath()...); err != nil {
-			return change{}, asStatus(err)
+			return updateAction{}, asStatus(err)
 		}
 		err = api.BeforeUpdate(q.Resource, next, existing, "")
-		o.settle(next)
-		return change{object: next}, err
+		o.finalize(next)
+		return updateAction{object: next}, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	q.remember(o, stored)
+	q.recordOwnership(o, stored)
 	answer, err := q.scaleOf(stored)
 	return &api.Response{Object: answer, Status: 200}, err
 }

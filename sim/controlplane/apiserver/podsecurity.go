@@ -33,9 +33,9 @@ func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 		return nil
 	}
 	// The default ServiceAccount is not checked: upstream waits for a controller to create it with the namespace.
-	if name := pod.Spec.ServiceAccountName; name != "" && name != "default" && q.plugin("ServiceAccount") {
-		there, err := q.there(p, api.ServiceAccounts, q.Namespace, name)
-		if err == nil && !there {
+	if name := pod.Spec.ServiceAccountName; name != "" && name != "default" && q.pluginEnabled("ServiceAccount") {
+		exists, err := q.objectExists(p, api.ServiceAccounts, q.Namespace, name)
+		if err == nil && !exists {
 			err = q.forbidden("error looking up service account %s/%s: serviceaccount %[2]q not found", q.Namespace, name)
 		}
 		if err != nil {
@@ -43,8 +43,8 @@ func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 		}
 	}
 	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.Minor >= runtimeClassSince {
-		there, err := q.there(p, api.RuntimeClasses, "", *name)
-		if err == nil && !there {
+		exists, err := q.objectExists(p, api.RuntimeClasses, "", *name)
+		if err == nil && !exists {
 			err = q.forbidden("pod rejected: RuntimeClass %q not found", *name)
 		}
 		return err
@@ -53,7 +53,7 @@ func (q *request) admitReferences(p *sim.Proc, pod *corev1.Pod) error {
 }
 
 // objectExists reports whether an object exists, checking the watch cache first and then etcd.
-func (q *request) there(p *sim.Proc, res *api.Resource, namespace, name string) (bool, error) {
+func (q *request) objectExists(p *sim.Proc, res *api.Resource, namespace, name string) (bool, error) {
 	g := q.server.registryOf(res)
 	if g == nil {
 		return false, nil
@@ -69,30 +69,30 @@ func (q *request) there(p *sim.Proc, res *api.Resource, namespace, name string) 
 
 // podSecurityPolicy returns the Pod Security policy set by the labels of the request's namespace. ok is false if they
 // impose no restrictions.
-func (q *request) podPolicy(p *sim.Proc) (said security.Policy, ok bool) {
-	if q.server.release.Minor < podSecuritySince || !q.plugin("PodSecurity") || q.Namespace == "" {
-		return said, false
+func (q *request) podSecurityPolicy(p *sim.Proc) (nsPolicy security.Policy, ok bool) {
+	if q.server.release.Minor < podSecuritySince || !q.pluginEnabled("PodSecurity") || q.Namespace == "" {
+		return nsPolicy, false
 	}
-	ns, err := q.namespace(p)
+	ns, err := q.getNamespace(p)
 	if err != nil {
-		return said, false
+		return nsPolicy, false
 	}
-	said, _ = policyOf(ns.Labels) // invalid labels were reported when they were written
-	return said, said != unrestricted()
+	nsPolicy, _ = policyOf(ns.Labels) // invalid labels were reported when they were written
+	return nsPolicy, nsPolicy != privilegedPolicy()
 }
 
 // policyOf parses the Pod Security labels of a namespace and returns any errors in them.
 func policyOf(labels map[string]string) (security.Policy, field.ErrorList) {
-	return security.PolicyToEvaluate(labels, unrestricted())
+	return security.PolicyToEvaluate(labels, privilegedPolicy())
 }
 
-func unrestricted() security.Policy {
+func privilegedPolicy() security.Policy {
 	all := security.LevelVersion{Level: security.LevelPrivileged, Version: security.LatestVersion()}
 	return security.Policy{Enforce: all, Audit: all, Warn: all}
 }
 
 // evaluatePodSecurity checks a pod against a Pod Security level.
-func (s *Server) violations(level security.LevelVersion, meta *metav1.ObjectMeta,
+func (s *Server) evaluatePodSecurity(level security.LevelVersion, meta *metav1.ObjectMeta,
 	spec *corev1.PodSpec) policy.AggregateCheckResult {
 	if s.podChecks == nil {
 		own := security.MajorMinorVersion(1, s.release.Minor)
@@ -104,34 +104,34 @@ func (s *Server) violations(level security.LevelVersion, meta *metav1.ObjectMeta
 }
 
 // enforcePodSecurity rejects a pod that violates its namespace's enforce level.
-func (q *request) enforce(p *sim.Proc, pod *corev1.Pod) error {
-	said, ok := q.podPolicy(p)
+func (q *request) enforcePodSecurity(p *sim.Proc, pod *corev1.Pod) error {
+	nsPolicy, ok := q.podSecurityPolicy(p)
 	if !ok {
 		return nil
 	}
-	if found := q.server.violations(said.Enforce, &pod.ObjectMeta, &pod.Spec); !found.Allowed {
+	if found := q.server.evaluatePodSecurity(nsPolicy.Enforce, &pod.ObjectMeta, &pod.Spec); !found.Allowed {
 		return apierrors.NewForbidden(api.Pods.GroupResource(), pod.Name,
-			fmt.Errorf("violates PodSecurity %q: %s", said.Enforce.String(), found.ForbiddenDetail()))
+			fmt.Errorf("violates PodSecurity %q: %s", nsPolicy.Enforce.String(), found.ForbiddenDetail()))
 	}
 	return nil
 }
 
 // warnPodSecurity adds a warning if obj, or the pods it would create, violate the namespace's warn level.
-func (q *request) warnOfPods(p *sim.Proc, obj api.Object) {
-	meta, spec := podOf(obj)
+func (q *request) warnPodSecurity(p *sim.Proc, obj api.Object) {
+	meta, spec := podSpecOf(obj)
 	if spec == nil {
 		return
 	}
-	if said, ok := q.podPolicy(p); ok {
-		if found := q.server.violations(said.Warn, meta, spec); !found.Allowed {
+	if nsPolicy, ok := q.podSecurityPolicy(p); ok {
+		if found := q.server.evaluatePodSecurity(nsPolicy.Warn, meta, spec); !found.Allowed {
 			q.warnings = append(q.warnings,
-				fmt.Sprintf("would violate PodSecurity %q: %s", said.Warn.String(), found.ForbiddenDetail()))
+				fmt.Sprintf("would violate PodSecurity %q: %s", nsPolicy.Warn.String(), found.ForbiddenDetail()))
 		}
 	}
 }
 
 // podSpecOf returns the metadata and spec of a pod or of a workload's pod template. It returns nil for other kinds.
-func podOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
+func podSpecOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 	var t *corev1.PodTemplateSpec
 	switch o := obj.(type) {
 	case *corev1.Pod:
@@ -159,45 +159,45 @@ func podOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 
 // admitPodSecurityLabels rejects invalid Pod Security labels on a Namespace, and warns about existing pods that violate
 // a stricter level. old is nil for a create.
-func (q *request) admitPolicy(ns, old *corev1.Namespace) error {
-	if q.server.release.Minor < podSecuritySince || !q.plugin("PodSecurity") {
+func (q *request) admitPodSecurityLabels(ns, old *corev1.Namespace) error {
+	if q.server.release.Minor < podSecuritySince || !q.pluginEnabled("PodSecurity") {
 		return nil
 	}
-	now, wrong := policyOf(ns.Labels)
-	was := unrestricted()
+	now, errs := policyOf(ns.Labels)
+	was := privilegedPolicy()
 	if old != nil {
-		before, wrongBefore := policyOf(old.Labels)
+		before, oldErrs := policyOf(old.Labels)
 		was = before
-		if wrong != nil && wrongBefore != nil {
+		if errs != nil && oldErrs != nil {
 			return nil
 		}
 	}
-	if wrong != nil {
-		return apierrors.NewInvalid(api.Namespaces.GVK.GroupKind(), ns.Name, wrong)
+	if errs != nil {
+		return apierrors.NewInvalid(api.Namespaces.GVK.GroupKind(), ns.Name, errs)
 	}
 	stricter := security.CompareLevels(now.Enforce.Level, was.Enforce.Level) > 0 ||
 		now.Enforce.Version != was.Enforce.Version && now.Enforce.Level != security.LevelPrivileged
 	if old != nil && stricter {
-		q.warnings = append(q.warnings, q.server.violators(ns.Name, now.Enforce)...)
+		q.warnings = append(q.warnings, q.server.existingPodWarnings(ns.Name, now.Enforce)...)
 	}
 	return nil
 }
 
 // existingPodWarnings returns warnings for the pods in a namespace that violate a Pod Security level, grouped by
 // reason.
-func (s *Server) violators(namespace string, level security.LevelVersion) []string {
+func (s *Server) existingPodWarnings(namespace string, level security.LevelVersion) []string {
 	c := s.registryOf(api.Pods).cache
 	if c == nil {
 		return nil
 	}
 	pods := map[string][]string{} // pod names by violation reason
 	var reasons []string
-	c.inOrder().Scan(func(key string) bool {
+	c.orderedKeys().Scan(func(key string) bool {
 		pod := c.object(c.get(key)).(*corev1.Pod)
 		if pod.Namespace != namespace {
 			return true
 		}
-		if found := s.violations(level, &pod.ObjectMeta, &pod.Spec); !found.Allowed {
+		if found := s.evaluatePodSecurity(level, &pod.ObjectMeta, &pod.Spec); !found.Allowed {
 			why := found.ForbiddenReason()
 			if pods[why] == nil {
 				reasons = append(reasons, why)

@@ -24,14 +24,14 @@ func (q *request) proxy(p *sim.Proc) (*api.Response, error) {
 	if len(parts) == 3 {
 		parts = parts[1:]
 	}
-	address, err := q.locate(p, parts[0], strings.Join(parts[1:], ""))
+	address, err := q.proxyTarget(p, parts[0], strings.Join(parts[1:], ""))
 	if err != nil {
 		return nil, err
 	}
 	transport := hardware.NewTransport(q.server.process, hardware.TransportConfig{DialTimeout: kubeletDialTimeout})
 	answer, err := transport.Do(p, address, &api.Request{Verb: api.Get, Path: q.Path}, q.deadline.Sub(p.Now()))
 	transport.Close()
-	page, ok := answer.(hardware.HTTPAnswer)
+	page, ok := answer.(hardware.HTTPResponse)
 	if !ok {
 		return nil, apierrors.NewServiceUnavailable(fmt.Sprintf("error trying to reach service: %v", err))
 	}
@@ -40,9 +40,9 @@ func (q *request) proxy(p *sim.Proc) (*api.Response, error) {
 }
 
 // proxyTarget returns the address to proxy to for the named pod, Service or node.
-func (q *request) locate(p *sim.Proc, name, port string) (string, error) {
+func (q *request) proxyTarget(p *sim.Proc, name, port string) (string, error) {
 	if q.Resource == api.Nodes {
-		return q.kubeletOf(name, p)
+		return q.kubeletAddress(name, p)
 	}
 	obj, err := q.server.newRequest(&api.Request{Verb: api.Get, Resource: q.Resource, Namespace: q.Namespace,
 		Name: name}).getObject(p)
@@ -65,7 +65,7 @@ func (q *request) locate(p *sim.Proc, name, port string) (string, error) {
 			port = served.Name
 		}
 	}
-	address, err := q.server.endpointOf(obj.(*corev1.Service), port)
+	address, err := q.server.pickEndpoint(obj.(*corev1.Service), port)
 	if err != nil {
 		return "", apierrors.NewServiceUnavailable(err.Error())
 	}

@@ -20,22 +20,22 @@ import (
 
 // haFixture is a test setup with several machines that each run an etcd member and an API server, and a client on
 // another machine.
-type plane struct {
-	*bench
+type haFixture struct {
+	*fixture
 	members map[string]*hardware.Process
 	servers map[string]*hardware.Process
 	exits   map[string]hardware.ExitStatus
 	exitsAt map[string]sim.Time
 }
 
-func newPlane(t testing.TB, n int) *plane {
+func newHAFixture(t testing.TB, n int) *haFixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	config := hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: 200 * time.Microsecond}
-	pl := &plane{bench: &bench{t: t, k: k, dc: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
+	pl := &haFixture{fixture: &fixture{t: t, k: k, dc: hardware.New(k, config), release: api.ReleaseOf(api.DefaultMinor)},
 		members: map[string]*hardware.Process{}, servers: map[string]*hardware.Process{},
 		exits: map[string]hardware.ExitStatus{}, exitsAt: map[string]sim.Time{}}
-	pl.family = NewFamily(k)
+	pl.shared = NewShared(k)
 	for i := range n {
 		pl.dc.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("cp-%d", i+1), Fsync: time.Millisecond}).PowerOn()
 	}
@@ -48,7 +48,7 @@ func newPlane(t testing.TB, n int) *plane {
 	return pl
 }
 
-func (pl *plane) names() []string {
+func (pl *haFixture) machineNames() []string {
 	var names []string
 	for i := range len(pl.dc.Machines()) - 1 {
 		names = append(names, fmt.Sprintf("cp-%d", i+1))
@@ -56,10 +56,10 @@ func (pl *plane) names() []string {
 	return names
 }
 
-func (pl *plane) startEtcd(i int) {
+func (pl *haFixture) startEtcd(i int) {
 	name := fmt.Sprintf("cp-%d", i)
 	var cluster []string
-	for _, other := range pl.names() {
+	for _, other := range pl.machineNames() {
 		cluster = append(cluster, other+"=https://"+other+":2380")
 	}
 	argv := []string{"--name=" + name, "--initial-advertise-peer-urls=https://" + name + ":2380",
@@ -69,25 +69,25 @@ func (pl *plane) startEtcd(i int) {
 	pl.members[name] = pl.dc.Machine(name).Start("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
 }
 
-func (pl *plane) startServer(i int, argv ...string) *hardware.Process {
+func (pl *haFixture) startServer(i int, argv ...string) *hardware.Process {
 	name := fmt.Sprintf("cp-%d", i)
 	argv = append([]string{"--etcd-servers=https://127.0.0.1:2379", "--service-cluster-ip-range=10.96.0.0/12"}, argv...)
 	p := pl.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) {
-		pl.family.Main(p, argv, pl.release.Version())
+		pl.shared.Main(p, argv, pl.release.Version())
 	})
 	p.Wait(pl.k.Root(), func(s hardware.ExitStatus) { pl.exits[name], pl.exitsAt[name] = s, pl.k.Now() })
 	pl.servers[name] = p
 	return p
 }
 
-func (pl *plane) clientOf(name string) api.Client {
+func (pl *haFixture) clientOf(name string) api.Client {
 	return controlplane.NewClient(pl.user, controlplane.ClientConfig{Server: "https://" + name + ":6443",
 		User: "kubernetes-admin", UserAgent: "kubectl/v1.36.0"})
 }
 
 // leader returns the machine of the etcd leader, or "".
-func (pl *plane) leader() string {
-	for _, name := range pl.names() {
+func (pl *haFixture) leader() string {
+	for _, name := range pl.machineNames() {
 		if s, ok := pl.members[name].View().(*raft.Server); ok && s.Role() == "leader" {
 			return name
 		}
@@ -96,10 +96,10 @@ func (pl *plane) leader() string {
 }
 
 // loseQuorum kills all etcd members except the leader and returns the leader's machine.
-func (pl *plane) loseQuorum() string {
+func (pl *haFixture) loseQuorum() string {
 	survivor := pl.leader()
 	require.NotEmpty(pl.t, survivor)
-	for _, name := range pl.names() {
+	for _, name := range pl.machineNames() {
 		if name != survivor {
 			pl.members[name].Signal(hardware.SIGKILL)
 		}
@@ -108,15 +108,15 @@ func (pl *plane) loseQuorum() string {
 }
 
 // timedResult is the outcome and duration of an asynchronous request.
-type timed struct {
+type timedResult struct {
 	took time.Duration
 	err  error
 	done bool
 	resp *api.Response
 }
 
-func (pl *plane) send(c api.Client, r *api.Request) *timed {
-	began, result := pl.k.Now(), &timed{}
+func (pl *haFixture) send(c api.Client, r *api.Request) *timedResult {
+	began, result := pl.k.Now(), &timedResult{}
 	c.Start(r, func(resp *api.Response, err error) {
 		result.took, result.err, result.done, result.resp = pl.k.Now().Sub(began), err, true, resp
 	})
@@ -124,16 +124,16 @@ func (pl *plane) send(c api.Client, r *api.Request) *timed {
 }
 
 func TestThreeServersShareOneStore(t *testing.T) {
-	pl := newPlane(t, 3)
+	pl := newHAFixture(t, 3)
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
 	pl.run(8 * time.Second)
-	for _, name := range pl.names() {
+	for _, name := range pl.machineNames() {
 		require.True(t, pl.servers[name].View().(*View).Ready(), name)
 	}
 	one, two := pl.clientOf("cp-1"), pl.clientOf("cp-2")
-	w := &collected{}
+	w := &watchRecorder{}
 	two.Watch(&api.Request{Verb: api.Watch, Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0"},
 		func(ev api.WatchEvent) { w.events = append(w.events, ev) }, func(error) {})
 	pl.run(time.Second)
@@ -154,7 +154,7 @@ func TestThreeServersShareOneStore(t *testing.T) {
 // The expected timings come from recording 08, which shows how each kind of request fails when two of three etcd
 // members are killed.
 func TestQuorumLossTimings(t *testing.T) {
-	pl := newPlane(t, 3)
+	pl := newHAFixture(t, 3)
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
@@ -162,7 +162,7 @@ func TestQuorumLossTimings(t *testing.T) {
 	survivor := pl.leader()
 	c := pl.clientOf(survivor)
 	warm := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
-	w := &collected{}
+	w := &watchRecorder{}
 	c.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0"},
 		func(ev api.WatchEvent) { w.events = append(w.events, ev) },
 		func(err error) { w.ended, w.err, w.endedAt = true, err, pl.k.Now() })
@@ -184,7 +184,7 @@ func TestQuorumLossTimings(t *testing.T) {
 	pl.run(17 * time.Second)
 	still := pl.send(c, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
 	pl.run(3500 * time.Millisecond)
-	gone := pl.rawTo(survivor, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
+	gone := pl.sendRaw(survivor, &api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: "0"})
 	pl.run(60 * time.Second)
 
 	assert.EqualError(t, early.err, "etcdserver: request timed out")
@@ -213,9 +213,9 @@ func TestQuorumLossTimings(t *testing.T) {
 }
 
 // sendRaw sends a request to the named server without client-go's retries.
-func (pl *plane) rawTo(name string, r *api.Request) *timed {
+func (pl *haFixture) sendRaw(name string, r *api.Request) *timedResult {
 	r.User = "kubernetes-admin"
-	began, result := pl.k.Now(), &timed{}
+	began, result := pl.k.Now(), &timedResult{}
 	hardware.NewTransport(pl.user, hardware.TransportConfig{}).Start(name+":6443", r, 0, func(answer any, err error) {
 		result.took, result.err, result.done = pl.k.Now().Sub(began), err, true
 		result.resp, _ = answer.(*api.Response)
@@ -225,8 +225,8 @@ func (pl *plane) rawTo(name string, r *api.Request) *timed {
 
 // The expected timings come from recording 16.
 func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
-	pl := newPlane(t, 3)
-	for _, name := range pl.names() {
+	pl := newHAFixture(t, 3)
+	for _, name := range pl.machineNames() {
 		pl.members[name].Signal(hardware.SIGKILL)
 	}
 	pl.run(time.Second)
@@ -238,12 +238,12 @@ func TestServerWithoutAnyMemberExitsAfterTwentySeconds(t *testing.T) {
 	pl.run(30 * time.Second)
 	require.ErrorContains(t, waiting.err, "net/http: TLS handshake timeout", "the port is open, nobody shakes hands")
 	assert.InDelta(t, 10, waiting.took.Seconds(), 0.1)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Why: storageFactoryFailed}, pl.exits["cp-1"])
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: storageFactoryFailed}, pl.exits["cp-1"])
 	assert.InDelta(t, 20.5, pl.exitsAt["cp-1"].Sub(began).Seconds(), 0.7)
 }
 
 func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
-	pl := newPlane(t, 3)
+	pl := newHAFixture(t, 3)
 	survivor := pl.loseQuorum()
 	pl.run(5 * time.Second)
 	began := pl.k.Now()
@@ -256,20 +256,20 @@ func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
 	pl.run(62 * time.Second)
 	require.True(t, livez.done)
 	assert.Equal(t, 500, livez.resp.Status)
-	assert.Equal(t, hardware.ExitStatus{Code: 255, Why: repairFailed}, pl.exits[survivor])
+	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: repairFailed}, pl.exits[survivor])
 	assert.InDelta(t, 62.5, pl.exitsAt[survivor].Sub(began).Seconds(), 2.5)
 }
 
 // A stacked API server whose local etcd member is down keeps serving from its caches, while all other requests hang (HA
 // recording 02a).
-func TestServerWhoseOwnMemberIsDeadHangsButKeepsItsCaches(t *testing.T) {
-	pl := newPlane(t, 3)
+func TestServerWithDeadLocalEtcdServesOnlyFromCache(t *testing.T) {
+	pl := newHAFixture(t, 3)
 	for i := range 3 {
 		pl.startServer(i + 1)
 	}
 	pl.run(10 * time.Second)
 	c := pl.clientOf("cp-2")
-	w := &collected{}
+	w := &watchRecorder{}
 	c.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0"}, func(api.WatchEvent) {},
 		func(err error) { w.ended = true })
 	pl.run(time.Second)
@@ -277,7 +277,7 @@ func TestServerWhoseOwnMemberIsDeadHangsButKeepsItsCaches(t *testing.T) {
 	pl.run(time.Second)
 	get := pl.send(c, &api.Request{Verb: api.Get, Resource: api.Pods, Namespace: "default", Name: "bare"})
 	write := pl.send(c, &api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default",
-		Object: newConfigMap("cm"), Within: 10 * time.Second})
+		Object: newConfigMap("cm"), Timeout: 10 * time.Second})
 	livez := pl.send(c, &api.Request{Verb: api.Get, Path: "/livez"})
 	pl.run(70 * time.Second)
 	assert.Equal(t, 500, livez.resp.Status)

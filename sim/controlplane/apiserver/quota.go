@@ -17,14 +17,14 @@ import (
 // that are limited by default, and quotas that are not yet in the watch cache.
 
 // cachedInNamespace returns the cached objects of a resource in the request's namespace, sorted by name.
-func (q *request) inNamespace(r *api.Resource) []api.Object {
+func (q *request) cachedInNamespace(r *api.Resource) []api.Object {
 	c := q.server.registryOf(r).cache
 	if c == nil || q.Namespace == "" {
 		return nil
 	}
 	var found []api.Object
 	prefix := r.Key(q.Namespace, "")
-	c.inOrder().Ascend(prefix, func(key string) bool {
+	c.orderedKeys().Ascend(prefix, func(key string) bool {
 		if !strings.HasPrefix(key, prefix) {
 			return false
 		}
@@ -38,11 +38,11 @@ func (q *request) inNamespace(r *api.Resource) []api.Object {
 // is not stored in the end, the earlier charges remain until the quota controller recalculates.
 func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 	grows := q.Subresource == "" && (q.Resource == api.Services || q.Resource == api.PersistentVolumeClaims)
-	if q.Resource == api.Events || old != nil && !grows || !q.plugin("ResourceQuota") {
+	if q.Resource == api.Events || old != nil && !grows || !q.pluginEnabled("ResourceQuota") {
 		return nil
 	}
-	for _, item := range q.inNamespace(api.ResourceQuotas) {
-		if err := q.charge(p, item.(*corev1.ResourceQuota), obj, old); err != nil {
+	for _, item := range q.cachedInNamespace(api.ResourceQuotas) {
+		if err := q.chargeQuota(p, item.(*corev1.ResourceQuota), obj, old); err != nil {
 			return err
 		}
 	}
@@ -50,8 +50,8 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 }
 
 // chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it.
-func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Object) error {
-	if len(q.tracked(to)) == 0 || !quota.Matches(to, obj) {
+func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object) error {
+	if len(q.trackedResources(resourceQuota)) == 0 || !quota.Matches(resourceQuota, obj) {
 		return nil
 	}
 	usage := quota.Usage(q.Resource, obj, q.server.now().Time)
@@ -69,14 +69,14 @@ func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Obj
 			return nil
 		}
 	}
-	on := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
-		Namespace: to.Namespace, Name: to.Name, User: loopbackUser})
-	on.deadline, on.cause = q.deadline, q.cause
-	_, err := on.update(p, "Updated", func(existing api.Object) (change, error) {
+	statusUpdate := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
+		Namespace: resourceQuota.Namespace, Name: resourceQuota.Name, User: loopbackUser})
+	statusUpdate.deadline, statusUpdate.cause = q.deadline, q.cause
+	_, err := statusUpdate.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
 		next := existing.(*corev1.ResourceQuota).DeepCopy()
-		names := q.tracked(next)
-		if err := q.exceeds(next, obj, names, usage); err != nil {
-			return change{}, err
+		names := q.trackedResources(next)
+		if err := q.checkQuota(next, obj, names, usage); err != nil {
+			return updateAction{}, err
 		}
 		for _, name := range names {
 			if more := usage[name]; !more.IsZero() {
@@ -85,7 +85,7 @@ func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Obj
 				next.Status.Used[name] = used
 			}
 		}
-		return change{object: next, keep: q.DryRun}, nil
+		return updateAction{object: next, keep: q.DryRun}, nil
 	})
 	if api.IsNotFound(err) { // the quota was just deleted
 		return nil
@@ -94,9 +94,9 @@ func (q *request) charge(p *sim.Proc, to *corev1.ResourceQuota, obj, old api.Obj
 }
 
 // trackedResources returns the sorted names of the quota's hard limits that apply to the request's resource.
-func (q *request) tracked(of *corev1.ResourceQuota) []corev1.ResourceName {
+func (q *request) trackedResources(resourceQuota *corev1.ResourceQuota) []corev1.ResourceName {
 	var names []corev1.ResourceName
-	for _, name := range quota.Names(of.Status.Hard) {
+	for _, name := range quota.Names(resourceQuota.Status.Hard) {
 		if quota.Tracks(q.Resource, name) {
 			names = append(names, name)
 		}
@@ -105,11 +105,11 @@ func (q *request) tracked(of *corev1.ResourceQuota) []corev1.ResourceName {
 }
 
 // checkQuota returns an error if a quota does not allow an object.
-func (q *request) exceeds(r *corev1.ResourceQuota, obj api.Object, names []corev1.ResourceName,
+func (q *request) checkQuota(r *corev1.ResourceQuota, obj api.Object, names []corev1.ResourceName,
 	usage corev1.ResourceList) error {
 	if pod, ok := obj.(*corev1.Pod); ok {
-		if unsaid := quota.Unsaid(pod, names); len(unsaid) > 0 {
-			return q.forbidden("failed quota: %s: must specify %s", r.Name, strings.Join(unsaid, "; "))
+		if missing := quota.MissingResources(pod, names); len(missing) > 0 {
+			return q.forbidden("failed quota: %s: must specify %s", r.Name, strings.Join(missing, "; "))
 		}
 	}
 	var over []corev1.ResourceName

@@ -27,18 +27,18 @@ type subject struct {
 
 // Well-known user and group names (apiserver pkg/authentication/user).
 const (
-	authenticatedGroup = "system:authenticated"
-	mastersGroup       = "system:masters"
-	adminsGroup        = "kubeadm:cluster-admins"
-	accountPrefix      = "system:serviceaccount:"
-	anonymousUser      = "system:anonymous"
+	authenticatedGroup   = "system:authenticated"
+	mastersGroup         = "system:masters"
+	adminsGroup          = "kubeadm:cluster-admins"
+	serviceAccountPrefix = "system:serviceaccount:"
+	anonymousUser        = "system:anonymous"
 )
 
 // subjectOf returns the RBAC subject of a request. ok is false for system components and kubeadm's administrators,
 // which ksim exempts from RBAC.
 func subjectOf(r *api.Request) (who subject, ok bool) {
-	if r.As != nil {
-		return impersonated(r.As), true
+	if r.Impersonate != nil {
+		return impersonatedSubject(r.Impersonate), true
 	}
 	if r.User == anonymousUser {
 		return subject{r.User, []string{"system:unauthenticated"}}, true
@@ -52,21 +52,21 @@ func subjectOf(r *api.Request) (who subject, ok bool) {
 // adminLacksBinding reports whether kube-vip is using admin.conf before kubeadm init has created its
 // ClusterRoleBinding. Since v1.29, that file grants no permissions until then (cmd/kubeadm/app/phases/kubeconfig
 // EnsureAdminClusterRoleBinding). ksim enforces this only for kube-vip.
-func (s *Server) adminUnbound(r *api.Request) bool {
+func (s *Server) adminLacksBinding(r *api.Request) bool {
 	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || s.release.Minor < 29 || r.Resource == nil ||
 		s.kernel.Broken("admin.conf needs a binding") {
 		return false
 	}
-	return !slices.ContainsFunc(s.cached(api.ClusterRoleBindings), func(binding api.Object) bool {
+	return !slices.ContainsFunc(s.cachedObjects(api.ClusterRoleBindings), func(binding api.Object) bool {
 		return strings.HasPrefix(binding.GetName(), "kubeadm:")
 	})
 }
 
 // impersonatedSubject returns the subject for an impersonation, including its implicit groups (apiserver
 // pkg/endpoints/filters/impersonation.go, v0.36).
-func impersonated(as *api.Impersonation) subject {
+func impersonatedSubject(as *api.Impersonation) subject {
 	who := subject{as.User, slices.Clone(as.Groups)}
-	if account, ok := strings.CutPrefix(as.User, accountPrefix); ok && len(as.Groups) == 0 {
+	if account, ok := strings.CutPrefix(as.User, serviceAccountPrefix); ok && len(as.Groups) == 0 {
 		namespace, _, _ := strings.Cut(account, ":")
 		who.groups = []string{"system:serviceaccounts", "system:serviceaccounts:" + namespace}
 	}
@@ -102,7 +102,7 @@ func actionOf(r *api.Request) action {
 	if r.Verb == api.Create && r.Subresource == "" { // the URL of a create request has no name
 		a.name = ""
 	}
-	if connects(r.Subresource) {
+	if isConnectSubresource(r.Subresource) {
 		a.verb = "create"
 	}
 	if r.Resource.Namespaced {
@@ -116,15 +116,15 @@ func actionOf(r *api.Request) action {
 
 // isAllowed reports whether RBAC allows the subject to perform an action. The error reports missing roles or an
 // unavailable etcd.
-func (s *Server) may(p *sim.Proc, who subject, a action) (bool, error) {
-	allowed, _, err := s.decide(p, who, a)
+func (s *Server) isAllowed(p *sim.Proc, who subject, a action) (bool, error) {
+	allowed, _, err := s.authorizeRBAC(p, who, a)
 	return allowed, err
 }
 
 // authorizeRBAC is like isAllowed, but also returns the reason why the action is allowed (upstream's
 // RBACAuthorizer.Authorize).
-func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reason string, err error) {
-	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || open(a, who.known()) ||
+func (s *Server) authorizeRBAC(p *sim.Proc, who subject, a action) (allowed bool, reason string, err error) {
+	if slices.Contains(who.groups, mastersGroup) || slices.Contains(who.groups, adminsGroup) || isAllowedByDefault(a, who.isAuthenticated()) ||
 		slices.Contains(s.options.authorizationMode, "AlwaysAllow") {
 		return true, "", nil
 	}
@@ -142,7 +142,7 @@ func (s *Server) decide(p *sim.Proc, who subject, a action) (allowed bool, reaso
 }
 
 // isAuthenticated reports whether the subject is in the system:authenticated group.
-func (who subject) known() bool { return slices.Contains(who.groups, authenticatedGroup) }
+func (who subject) isAuthenticated() bool { return slices.Contains(who.groups, authenticatedGroup) }
 
 // binding is a RoleBinding or, if it has no namespace, a ClusterRoleBinding, together with the subject that matched.
 type binding struct {
@@ -170,9 +170,9 @@ func (b *binding) String() string {
 // visitRules calls visit with the rules of each role bound to the subject, cluster-wide and in the namespace if one is
 // given, until visit returns true (upstream's VisitRulesFor). Errors are as for isAllowed.
 func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
-	see func(*binding, []rbacv1.PolicyRule) bool) error {
+	visit func(*binding, []rbacv1.PolicyRule) bool) error {
 	var bindings []binding
-	everywhere, err := s.internal(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
+	everywhere, err := s.loopback(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 		bindings = append(bindings, binding{name: b.Name, subjects: b.Subjects, role: b.RoleRef})
 	}
 	if namespace != "" {
-		here, err := s.internal(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
+		here, err := s.loopback(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
 		if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 	}
 	var missing []error
 	for _, b := range bindings {
-		at := slices.IndexFunc(b.subjects, func(x rbacv1.Subject) bool { return who.is(x, b.namespace) })
+		at := slices.IndexFunc(b.subjects, func(x rbacv1.Subject) bool { return who.matches(x, b.namespace) })
 		if at < 0 {
 			continue
 		}
@@ -202,7 +202,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 		if err != nil {
 			missing = append(missing, err)
 		}
-		if see(&b, rules) {
+		if visit(&b, rules) {
 			return nil
 		}
 	}
@@ -213,7 +213,7 @@ func (s *Server) visitRules(p *sim.Proc, who subject, namespace string,
 }
 
 // matches reports whether a binding's subject entry refers to this user (upstream's appliesToUser).
-func (who subject) is(x rbacv1.Subject, namespace string) bool {
+func (who subject) matches(x rbacv1.Subject, namespace string) bool {
 	switch x.Kind {
 	case rbacv1.UserKind:
 		return x.Name == who.name
@@ -223,7 +223,7 @@ func (who subject) is(x rbacv1.Subject, namespace string) bool {
 	if x.Namespace != "" {
 		namespace = x.Namespace
 	}
-	return namespace != "" && accountPrefix+namespace+":"+x.Name == who.name
+	return namespace != "" && serviceAccountPrefix+namespace+":"+x.Name == who.name
 }
 
 func (s *Server) rulesOf(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, error) {
@@ -264,20 +264,20 @@ func (a action) allowedBy(rule rbacv1.PolicyRule) bool {
 
 // isAllowedByDefault reports whether the system:discovery, system:basic-user or system:public-info-viewer role allows
 // an action, to all users or to all authenticated ones.
-func open(a action, known bool) bool {
+func isAllowedByDefault(a action, authenticated bool) bool {
 	if a.path == "" {
-		return known && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
+		return authenticated && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
 			a.verb == string(api.Create)
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(a.path, "/"), "/")
 	public := slices.Contains([]string{"healthz", "livez", "readyz", "version"}, first)
 	return a.verb == string(api.Get) &&
-		(public || known && slices.Contains([]string{"api", "apis", "openapi"}, first))
+		(public || authenticated && slices.Contains([]string{"api", "apis", "openapi"}, first))
 }
 
 // forbiddenError returns the error that explains why the action is forbidden (apiserver
 // pkg/endpoints/handlers/responsewriters/errors.go).
-func (a action) refusal(user string, why error) error {
+func (a action) forbiddenError(user string, why error) error {
 	reason := ""
 	if why != nil {
 		reason = ": " + why.Error()

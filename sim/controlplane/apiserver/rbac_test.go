@@ -9,7 +9,7 @@ import (
 	"ksim/sim/api"
 )
 
-func TestARuleAllowsWhatItNamesAndNothingElse(t *testing.T) {
+func TestPolicyRuleMatching(t *testing.T) {
 	rule := func(verbs, resources, names []string) rbacv1.PolicyRule {
 		return rbacv1.PolicyRule{Verbs: verbs, APIGroups: []string{""}, Resources: resources, ResourceNames: names}
 	}
@@ -37,8 +37,8 @@ func TestARuleAllowsWhatItNamesAndNothingElse(t *testing.T) {
 }
 
 func TestAnImpersonatedServiceAccountBelongsToItsGroups(t *testing.T) {
-	who := impersonated(&api.Impersonation{User: "system:serviceaccount:web:robot"})
+	who := impersonatedSubject(&api.Impersonation{User: "system:serviceaccount:web:robot"})
 	assert.Equal(t, []string{"system:serviceaccounts", "system:serviceaccounts:web", "system:authenticated"}, who.groups)
-	assert.True(t, who.is(rbacv1.Subject{Kind: "ServiceAccount", Name: "robot"}, "web"), "of the binding's namespace")
-	assert.False(t, who.is(rbacv1.Subject{Kind: "ServiceAccount", Name: "robot", Namespace: "db"}, "web"))
+	assert.True(t, who.matches(rbacv1.Subject{Kind: "ServiceAccount", Name: "robot"}, "web"), "of the binding's namespace")
+	assert.False(t, who.matches(rbacv1.Subject{Kind: "ServiceAccount", Name: "robot", Namespace: "db"}, "web"))
 }

@@ -105,8 +105,8 @@ func parseRevision(text string) (int64, error) {
 func (q *request) awaitReady(p *sim.Proc) error {
 	ready := sim.NewFuture[struct{}]()
 	q.cache.onReady(func() { ready.Resolve(struct{}{}, nil) })
-	if _, err := ready.Await(p, q.within()); err != nil {
-		return q.timedOut()
+	if _, err := ready.Await(p, q.timeLeft()); err != nil {
+		return q.timeoutError()
 	}
 	p.Because(q.cause)
 	return nil
@@ -126,7 +126,7 @@ func (q *request) awaitFresh(p *sim.Proc, revision int64, force bool) error {
 
 // canListImmediately reports whether the request is a list that the watch cache can serve without waiting, such as an
 // informer's initial list.
-func (q *request) fromCacheAtOnce() bool {
+func (q *request) canListImmediately() bool {
 	return q.Verb == api.List && q.ResourceVersion == "0" && q.cache != nil && q.cache.ready && q.Continue == "" &&
 		q.ResourceVersionMatch != metav1.ResourceVersionMatchExact
 }
@@ -169,7 +169,7 @@ func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) 
 			(q.FieldSelector == nil || q.FieldSelector.Empty()) {
 			return q.listEtcd(p, 0, false)
 		}
-		return nil, q.cache.notReady()
+		return nil, q.cache.notReadyError()
 	}
 	if wanted == 0 {
 		return q.listEtcd(p, 0, false)
@@ -182,9 +182,9 @@ func (q *request) listUnready(p *sim.Proc, wanted int64) (*api.Response, error) 
 
 // currentRevision fetches etcd's current revision with a linearizable read (etcd3/store.go GetCurrentResourceVersion).
 func (q *request) currentRevision(p *sim.Proc) (int64, error) {
-	resp, err := q.client.Range(p, &raft.RangeRequest{Key: []byte(q.Resource.Prefix), CountOnly: true}, q.within())
+	resp, err := q.client.Range(p, &raft.RangeRequest{Key: []byte(q.Resource.Prefix), CountOnly: true}, q.timeLeft())
 	if err != nil {
-		return 0, q.etcdFailed(err)
+		return 0, q.etcdError(err)
 	}
 	p.Because(q.cause)
 	return resp.Header.Revision, nil
@@ -205,7 +205,7 @@ func (q *request) listCached() (*api.Response, error) {
 		return nil, err
 	}
 	c := q.cache
-	l := &listing{q: q, filter: f, revision: c.revision}
+	l := &listBuilder{q: q, filter: f, revision: c.revision}
 	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
 	}
@@ -222,12 +222,12 @@ func (q *request) listCached() (*api.Response, error) {
 			}
 		}
 	default:
-		c.inOrder().Ascend(prefix, func(key string) bool {
+		c.orderedKeys().Ascend(prefix, func(key string) bool {
 			if !strings.HasPrefix(key, prefix) {
 				return false
 			}
-			if l.full() && plain(&f, &scope) {
-				l.left++ // only count objects beyond the limit, without decoding them
+			if l.full() && selectsAll(&f, &scope) {
+				l.remaining++ // only count objects beyond the limit, without decoding them
 				return true
 			}
 			v := c.get(key)
@@ -238,9 +238,11 @@ func (q *request) listCached() (*api.Response, error) {
 }
 
 // selectsAll reports whether a list matches every object under its key prefix.
-func plain(f *filter, scope *scopeKey) bool { return f.empty() && scope.name == "" && scope.node == "" }
+func selectsAll(f *selectorFilter, scope *scopeKey) bool {
+	return f.empty() && scope.name == "" && scope.node == ""
+}
 
-func sortedKeys(on map[string]*entry) []string {
+func sortedKeys(on map[string]*cacheEntry) []string {
 	keys := make([]string, 0, len(on))
 	for key := range on { // any order: the keys are sorted below
 		keys = append(keys, key)
@@ -250,24 +252,24 @@ func sortedKeys(on map[string]*entry) []string {
 }
 
 // listBuilder collects the items of a list response.
-type listing struct {
-	q        *request
-	filter   filter
-	limit    int64
-	revision int64
-	items    []api.Object
-	left     int64 // number of matching objects beyond the limit
-	lastKey  string
+type listBuilder struct {
+	q         *request
+	filter    selectorFilter
+	limit     int64
+	revision  int64
+	items     []api.Object
+	remaining int64 // number of matching objects beyond the limit
+	lastKey   string
 }
 
 // add appends an object if it matches the list's scope and filter. It returns false when iteration can stop.
-func (l *listing) add(v *version, obj api.Object, scope scopeKey) bool {
+func (l *listBuilder) add(v *objectVersion, obj api.Object, scope scopeKey) bool {
 	if scope.name != "" && obj.GetName() != scope.name || scope.namespace != "" && l.q.Resource.Namespaced &&
-		obj.GetNamespace() != scope.namespace || !onNode(obj, scope.node) || !l.filter.matchesObject(obj) {
+		obj.GetNamespace() != scope.namespace || !isOnNode(obj, scope.node) || !l.filter.matchesObject(obj) {
 		return true
 	}
 	if l.full() {
-		l.left++
+		l.remaining++
 		return l.filter.empty() // with a selector, the remaining count is not reported, so stop here
 	}
 	l.items = append(l.items, obj)
@@ -275,20 +277,20 @@ func (l *listing) add(v *version, obj api.Object, scope scopeKey) bool {
 	return true
 }
 
-func (l *listing) full() bool { return l.limit > 0 && int64(len(l.items)) == l.limit }
+func (l *listBuilder) full() bool { return l.limit > 0 && int64(len(l.items)) == l.limit }
 
 // isOnNode reports whether obj is a pod bound to the given node. An empty node matches everything.
-func onNode(obj api.Object, node string) bool {
+func isOnNode(obj api.Object, node string) bool {
 	pod, ok := obj.(*corev1.Pod)
 	return node == "" || ok && pod.Spec.NodeName == node
 }
 
-func (l *listing) response() *api.Response {
+func (l *listBuilder) response() *api.Response {
 	resp := &api.Response{Items: l.items, ResourceVersion: formatRevision(l.revision), Status: 200}
-	if l.left > 0 {
+	if l.remaining > 0 {
 		resp.Continue = continueToken(l.revision, l.lastKey)
 		if l.filter.empty() {
-			resp.RemainingItems = &l.left
+			resp.RemainingItems = &l.remaining
 		}
 	}
 	return resp
@@ -312,24 +314,24 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	} else if exact {
 		r.Revision = wanted
 	}
-	if plain(&f, &scope) {
+	if selectsAll(&f, &scope) {
 		r.Limit = q.Limit
 	}
-	resp, err := q.client.Range(p, r, q.within())
+	resp, err := q.client.Range(p, r, q.timeLeft())
 	if err != nil {
-		return nil, q.listFailed(err)
+		return nil, q.listError(err)
 	}
 	p.Because(q.cause)
 	if !exact && wanted > resp.Header.Revision {
-		return nil, tooLarge(wanted, resp.Header.Revision)
+		return nil, tooLargeRevisionError(wanted, resp.Header.Revision)
 	}
 	revision := resp.Header.Revision
 	if r.Revision > 0 {
 		revision = r.Revision
 	}
-	l := &listing{q: q, filter: f, limit: q.Limit, revision: revision, left: resp.Count - int64(len(resp.Kvs))}
+	l := &listBuilder{q: q, filter: f, limit: q.Limit, revision: revision, remaining: resp.Count - int64(len(resp.Kvs))}
 	for _, kv := range resp.Kvs {
-		if !l.add(&version{kv: kv}, q.server.decode(q.Resource, kv), scope) {
+		if !l.add(&objectVersion{kv: kv}, q.server.decode(q.Resource, kv), scope) {
 			break
 		}
 	}
@@ -337,7 +339,7 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 }
 
 // listError converts an etcd error from a list into an API error (etcd3/errors.go).
-func (q *request) listFailed(err error) error {
+func (q *request) listError(err error) error {
 	switch {
 	case err == error(raft.ErrCompacted) && q.Continue != "":
 		return apierrors.NewResourceExpired("The provided continue parameter is too old to display a consistent list " +
@@ -349,9 +351,9 @@ func (q *request) listFailed(err error) error {
 		return apierrors.NewResourceExpired("The resourceVersion for the provided list is too old.")
 	case err == error(raft.ErrFutureRev):
 		wanted, _ := parseRevision(q.ResourceVersion) // cannot fail: the revision was parsed earlier
-		return tooLarge(wanted, q.cacheRevision())
+		return tooLargeRevisionError(wanted, q.cacheRevision())
 	}
-	return q.etcdFailed(err)
+	return q.etcdError(err)
 }
 
 func (q *request) cacheRevision() int64 {
@@ -390,13 +392,13 @@ func (q *request) watch(call *hardware.Call) {
 		call.Fail(err)
 		return
 	}
-	w := &watcher{call: call, scope: scope, filter: f, after: wanted, bookmark: q.AllowWatchBookmarks, tables: q.tables()}
+	w := &watcher{call: call, scope: scope, filter: f, startRevision: wanted, bookmark: q.AllowWatchBookmarks, tableRequest: q.tableRequest()}
 	switch {
 	case c == nil:
-		q.accept()
+		q.sendWatchHeaders()
 		q.watchDirectly(w, wanted)
 	case !c.ready && q.server.release.ResilientWatchCacheInitialization:
-		call.Fail(c.notReady())
+		call.Fail(c.notReadyError())
 	case !c.ready:
 		c.onReady(func() {
 			if !call.Done() {
@@ -404,7 +406,7 @@ func (q *request) watch(call *hardware.Call) {
 			}
 		})
 	default:
-		q.accept()
+		q.sendWatchHeaders()
 		q.startWatcher(w, wanted)
 	}
 }
@@ -414,21 +416,21 @@ func (q *request) watch(call *hardware.Call) {
 func (q *request) startWatcher(w *watcher, from int64) {
 	c := q.cache
 	if from == 0 {
-		w.after = c.revision
+		w.startRevision = c.revision
 		w.cache = c
-		q.sendState(w)
+		q.sendCurrentState(w)
 	} else {
 		w.cache = c
 		missed := func(ev *cacheEvent) {
 			if w.inScope(ev) {
 				q.server.kernel.Because(ev.cause)
-				w.show(ev)
+				w.deliver(ev)
 			}
 		}
-		if w.scope.node != "" && c.touched[w.scope.node] <= from {
+		if w.scope.node != "" && c.nodeRevisions[w.scope.node] <= from {
 			missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
 		}
-		if err := c.since(from, missed); err != nil {
+		if err := c.forEachEventSince(from, missed); err != nil {
 			w.call.Send(&api.WatchEvent{Type: api.Error, Err: err})
 			w.call.Reply(&api.Response{Status: 200})
 			return
@@ -437,14 +439,14 @@ func (q *request) startWatcher(w *watcher, from int64) {
 	c.watchers.add(w, q.watchLifetime())
 }
 
-func (q *request) sendState(w *watcher) {
+func (q *request) sendCurrentState(w *watcher) {
 	c := w.cache
 	list := &request{Request: q.Request, server: q.server, cache: c}
 	resp, err := list.listCached()
 	if err != nil {
 		return // cannot happen: the selectors were validated when the watch opened
 	}
-	q.sendItems(w, resp.Items)
+	q.sendInitialEvents(w, resp.Items)
 }
 
 // inScope reports whether an event matches the watcher's namespace, name and node.

@@ -23,21 +23,21 @@ import (
 
 // optimisticLockMessage is the conflict message for an update with a stale resourceVersion (registry/store.go
 // OptimisticLockErrorMsg).
-const optimisticLock = "the object has been modified; please apply your changes to the latest version and try again"
+const optimisticLockMessage = "the object has been modified; please apply your changes to the latest version and try again"
 
 // maxGenerateNameAttempts is how many generated names a create tries (registry/store.go
 // maxNameGenerationCreateAttempts).
-const generateTries = 8
+const maxGenerateNameAttempts = 8
 
 func (q *request) createObject(p *sim.Proc) (*api.Response, error) {
 	o := q.ownershipOf(nil)
 	if o == nil {
-		return q.createAs(p, nil, q.Object)
+		return q.createWithOwnership(p, nil, q.Object)
 	}
-	return q.createAs(p, o, q.own(o, q.Object))
+	return q.createWithOwnership(p, o, q.updateOwnership(o, q.Object))
 }
 
-func (q *request) createAs(p *sim.Proc, o *ownership, obj api.Object) (*api.Response, error) {
+func (q *request) createWithOwnership(p *sim.Proc, o *ownership, obj api.Object) (*api.Response, error) {
 	generate := obj.GetGenerateName()
 	if q.Resource.Namespaced && obj.GetNamespace() != "" && obj.GetNamespace() != q.Namespace {
 		return nil, apierrors.NewBadRequest(
@@ -45,7 +45,7 @@ func (q *request) createAs(p *sim.Proc, o *ownership, obj api.Object) (*api.Resp
 	}
 	tries := 1
 	if generate != "" && obj.GetName() == "" && q.server.release.RetryGenerateName {
-		tries = generateTries
+		tries = maxGenerateNameAttempts
 	}
 	for {
 		stored, err := q.createOnce(p, obj)
@@ -56,11 +56,11 @@ func (q *request) createAs(p *sim.Proc, o *ownership, obj api.Object) (*api.Resp
 		if err != nil {
 			return nil, err
 		}
-		q.remember(o, stored)
-		if warning := q.unattended(stored); warning != "" {
+		q.recordOwnership(o, stored)
+		if warning := q.unmodeledWarning(stored); warning != "" {
 			q.warnings = append(q.warnings, warning)
 		}
-		q.warn(p, stored)
+		q.addWarnings(p, stored)
 		return &api.Response{Object: stored, Status: 201}, nil
 	}
 }
@@ -70,14 +70,14 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 	if err := q.admitCreate(p, obj); err != nil {
 		return nil, err
 	}
-	review := admission{operation: admissionv1.Create, object: obj}
-	if err := q.mutate(p, review); err != nil {
+	review := admissionAttributes{operation: admissionv1.Create, object: obj}
+	if err := q.callMutatingWebhooks(p, review); err != nil {
 		return nil, err
 	}
 	err := api.BeforeCreate(q.Resource, obj, api.CreateOptions{Namespace: q.Namespace, Now: q.server.now(),
-		Minor: q.server.release.Minor, Stream: q.server.random, Taken: q.server.family.reservedUIDs})
+		Minor: q.server.release.Minor, Stream: q.server.random, ReservedUIDs: q.server.shared.reservedUIDs})
 	if err == nil {
-		err = q.checkView(obj, nil)
+		err = q.validateClientVersion(obj, nil)
 	}
 	if err != nil {
 		return nil, err
@@ -86,14 +86,14 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 		if !q.server.release.PodGeneration {
 			obj.SetGeneration(0)
 		}
-		if err := q.enforce(p, pod); err != nil {
+		if err := q.enforcePodSecurity(p, pod); err != nil {
 			return nil, err
 		}
 	}
 	if err := q.enforceLimits(obj); err != nil {
 		return nil, err
 	}
-	if err := q.validate(p, review); err != nil {
+	if err := q.callValidatingWebhooks(p, review); err != nil {
 		return nil, err
 	}
 	if err := q.admitQuota(p, obj, nil); err != nil {
@@ -103,7 +103,7 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	lease, err := q.ttl(p)
+	lease, err := q.etcdLease(p)
 	if err != nil {
 		return nil, err
 	}
@@ -116,13 +116,13 @@ func (q *request) createOnce(p *sim.Proc, obj api.Object) (api.Object, error) {
 
 // etcdLease returns the ID of the etcd lease to store the object with, or 0 for none. Only Events have one; they expire
 // after --event-ttl.
-func (q *request) ttl(p *sim.Proc) (int64, error) {
+func (q *request) etcdLease(p *sim.Proc) (int64, error) {
 	if q.Resource != api.Events {
 		return 0, nil
 	}
 	lease, err := q.server.eventLeases.get(p, q)
 	if err != nil {
-		return 0, q.etcdFailed(err)
+		return 0, q.etcdError(err)
 	}
 	return lease, nil
 }
@@ -133,7 +133,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	if q.Verb == api.Patch {
 		reason = "Patched"
 	}
-	lease, err := q.ttl(p)
+	lease, err := q.etcdLease(p)
 	if err != nil {
 		return nil, err
 	}
@@ -143,56 +143,56 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	}
 	generation := int64(0)
 	var o *ownership
-	stored, err := q.update(p, reason, func(existing api.Object) (change, error) {
+	stored, err := q.guaranteedUpdate(p, reason, func(existing api.Object) (updateAction, error) {
 		generation = existing.GetGeneration()
 		if q.Object != nil {
 			q.Object.SetResourceVersion(version) // restore the client's value, which a previous attempt may have overwritten
 		}
 		o = q.ownershipOf(existing)
-		next, err := q.wantedBy(o, existing, nil)
+		next, err := q.desiredWithOwnership(o, existing, nil)
 		if err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
 		if err := q.prepareUpdate(p, next, existing); err != nil {
-			return change{}, err
+			return updateAction{}, err
 		}
-		o.settle(next)
-		if deletable(existing, next) {
-			return change{object: next, remove: true}, nil
+		o.finalize(next)
+		if shouldDeleteDuringUpdate(existing, next) {
+			return updateAction{object: next, remove: true}, nil
 		}
-		return change{object: next, lease: lease}, nil
+		return updateAction{object: next, lease: lease}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	q.remember(o, stored)
+	q.recordOwnership(o, stored)
 	if stored.GetGeneration() != generation || q.Resource == api.Services {
-		q.warn(p, stored)
+		q.addWarnings(p, stored)
 	}
 	return &api.Response{Object: stored, Status: 200}, nil
 }
 
 // unmodeledWarning returns a warning if a real cluster would act on the new object but ksim does not, and "" otherwise.
-func (q *request) unattended(stored api.Object) string {
+func (q *request) unmodeledWarning(stored api.Object) string {
 	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
-		q.Outside && q.Resource.Definition != nil { // the operator may itself be an external client
+		q.External && q.Resource.Definition != nil { // the operator may itself be an external client
 		return ""
 	}
-	return cmp.Or(q.Resource.WarningOf(stored), warnings.Unattended(stored))
+	return cmp.Or(q.Resource.WarningOf(stored), warnings.MissingController(stored))
 }
 
 // addWarnings adds the deprecation, consistency and Pod Security warnings for a written object.
-func (q *request) warn(p *sim.Proc, stored api.Object) {
-	if q.forPeople() && q.Subresource == "" {
-		q.warnings = append(q.warnings, warnings.Of(q.server.release, stored)...)
-		q.warnOfPods(p, stored)
+func (q *request) addWarnings(p *sim.Proc, stored api.Object) {
+	if q.isUserFacing() && q.Subresource == "" {
+		q.warnings = append(q.warnings, warnings.ForObject(q.server.release, stored)...)
+		q.warnPodSecurity(p, stored)
 	}
 }
 
 // desiredObject returns the state that the client requests: the request body or the patched object.
-func (q *request) wanted(existing api.Object) (api.Object, error) {
+func (q *request) desiredObject(existing api.Object) (api.Object, error) {
 	if q.Verb == api.Patch {
-		return q.patched(existing)
+		return q.patchedObject(existing)
 	}
 	obj := q.Object
 	if obj.GetName() != "" && obj.GetName() != q.Name {
@@ -213,13 +213,13 @@ func (q *request) wanted(existing api.Object) (api.Object, error) {
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
-		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.Outside && q.alwaysConditional()) {
+		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.External && q.requiresResourceVersion()) {
 			kind := schema.GroupKind{Group: q.Resource.GVK.Group, Kind: q.Resource.Plural}
-			return apierrors.NewInvalid(kind, q.Name, mustSpecifyVersion())
+			return apierrors.NewInvalid(kind, q.Name, missingResourceVersionError())
 		}
 		next.SetResourceVersion(existing.GetResourceVersion())
 	case version != existing.GetResourceVersion():
-		return q.conflict(optimisticLock)
+		return q.conflict(optimisticLockMessage)
 	}
 	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() { // for a patch, validation catches a changed UID instead
 		return q.conflict(uidMismatch(next.GetUID(), existing.GetUID()))
@@ -230,16 +230,16 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 			return err
 		}
 	} else {
-		q.timeConditions(next, existing)
+		q.defaultCSRConditionTimes(next, existing)
 	}
-	review := admission{operation: admissionv1.Update, object: next, old: existing}
-	if err := q.mutate(p, review); err != nil {
+	review := admissionAttributes{operation: admissionv1.Update, object: next, old: existing}
+	if err := q.callMutatingWebhooks(p, review); err != nil {
 		return err
 	}
 	if err := api.BeforeUpdate(q.Resource, next, existing, q.Subresource); err != nil {
 		return err
 	}
-	if err := q.checkView(next, existing); err != nil {
+	if err := q.validateClientVersion(next, existing); err != nil {
 		return err
 	}
 	if q.Resource == api.PersistentVolumeClaims && q.Subresource == "" && existing.GetDeletionTimestamp() == nil {
@@ -247,7 +247,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 			return err
 		}
 	}
-	if err := q.validate(p, review); err != nil {
+	if err := q.callValidatingWebhooks(p, review); err != nil {
 		return err
 	}
 	return q.admitQuota(p, next, existing)
@@ -255,7 +255,7 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 
 // validateClientVersion applies the validation rules that are specific to the client's API version. old is nil for a
 // create.
-func (q *request) checkView(obj, old api.Object) error {
+func (q *request) validateClientVersion(obj, old api.Object) error {
 	if q.View == nil || q.Resource != api.Events || q.View.GVK.Version != "v1" {
 		return nil
 	}
@@ -276,11 +276,11 @@ func uidMismatch(wanted, is types.UID) string {
 
 // shouldDeleteDuringUpdate reports whether an update removes the last finalizer that holds a terminating object
 // (store.go ShouldDeleteDuringUpdate).
-func deletable(existing, next api.Object) bool {
+func shouldDeleteDuringUpdate(existing, next api.Object) bool {
 	if existing.GetDeletionTimestamp() == nil || len(next.GetFinalizers()) > 0 {
 		return false
 	}
-	if ns, ok := namespaceOf(next); ok && len(ns.Spec.Finalizers) > 0 {
+	if ns, ok := asNamespace(next); ok && len(ns.Spec.Finalizers) > 0 {
 		return false
 	}
 	grace := existing.GetDeletionGracePeriodSeconds()

@@ -35,22 +35,22 @@ var errUnknownAuthority = errors.New("tls: failed to verify certificate: x509: c
 // request is the server-side state of an API request in progress.
 type request struct {
 	*api.Request
-	call     *hardware.Call // nil for the server's own loopback requests
-	server   *Server
-	cache    *watchCache // the resource's watch cache, or nil if it has none
-	client   etcdClient  // the resource's etcd client
-	deadline sim.Time
-	mutating bool
-	accepted bool // the client has been notified that its watch is open
-	warnings []string
-	cause    sim.EventID // the request's trace cause, which is restored after each wait for etcd
-	failedBy sim.EventID // the trace event that caused an etcd or webhook failure
+	call         *hardware.Call // nil for the server's own loopback requests
+	server       *Server
+	cache        *watchCache // the resource's watch cache, or nil if it has none
+	client       etcdClient  // the resource's etcd client
+	deadline     sim.Time
+	mutating     bool
+	headersSent  bool // the client has been notified that its watch is open
+	warnings     []string
+	cause        sim.EventID // the request's trace cause, which is restored after each wait for etcd
+	failureCause sim.EventID // the trace event that caused an etcd or webhook failure
 }
 
 // handle is the entry point for every request.
 func (s *Server) handle(call *hardware.Call) {
 	if !s.serving {
-		s.hold(call)
+		s.deferUntilServing(call)
 		return
 	}
 	r, ok := call.Request.(*api.Request)
@@ -58,11 +58,11 @@ func (s *Server) handle(call *hardware.Call) {
 		call.Fail(apierrors.NewBadRequest("not a request of the Kubernetes API"))
 		return
 	}
-	if r.Authority != "" && r.Authority != controlplane.AnyAuthority && r.Authority != s.authority {
+	if r.TrustedCA != "" && r.TrustedCA != controlplane.AnyAuthority && r.TrustedCA != s.authority {
 		call.Fail(errUnknownAuthority)
 		return
 	}
-	if err := s.checkDates(call, r); err != nil {
+	if err := s.checkCertValidity(call, r); err != nil {
 		call.Fail(err)
 		return
 	}
@@ -74,34 +74,34 @@ func (s *Server) handle(call *hardware.Call) {
 		s.discover(call)
 		return
 	}
-	if err := s.authorize(r); err != nil {
-		refuse(call, r, err)
+	if err := s.authorizeDuringStartup(r); err != nil {
+		replyForbidden(call, r, err)
 		return
 	}
 	if r.Token != "" {
-		s.scope.Begin("authenticate", func(p *sim.Proc) {
+		s.scope.GoInline("authenticate", func(p *sim.Proc) {
 			if own, err := s.authenticate(p, r); err != nil {
 				call.Fail(err)
 			} else {
-				s.admit(call, own)
+				s.authorizeAndDispatch(call, own)
 			}
 		})
 		return
 	}
-	s.admit(call, r)
+	s.authorizeAndDispatch(call, r)
 }
 
 // authorizeAndDispatch authorizes an authenticated request and dispatches it if it is allowed.
-func (s *Server) admit(call *hardware.Call, r *api.Request) {
-	if s.roles && s.adminUnbound(r) {
-		refuse(call, r, actionOf(r).refusal(r.User, nil))
+func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
+	if s.rbacEnabled && s.adminLacksBinding(r) {
+		replyForbidden(call, r, actionOf(r).forbiddenError(r.User, nil))
 		return
 	}
-	if who, held := subjectOf(r); held && s.roles {
-		s.scope.Begin("authorize", func(p *sim.Proc) {
+	if who, usesRBAC := subjectOf(r); usesRBAC && s.rbacEnabled {
+		s.scope.GoInline("authorize", func(p *sim.Proc) {
 			a := actionOf(r)
-			if allowed, err := s.may(p, who, a); !allowed {
-				refuse(call, r, a.refusal(who.name, err))
+			if allowed, err := s.isAllowed(p, who, a); !allowed {
+				replyForbidden(call, r, a.forbiddenError(who.name, err))
 				return
 			}
 			s.dispatch(call, r)
@@ -114,14 +114,14 @@ func (s *Server) admit(call *hardware.Call, r *api.Request) {
 // checkCertValidity returns an error if a certificate involved in a request is expired or not yet valid. The client
 // checks the server's certificate against its own clock when it connects. The server checks the client's certificate
 // and CA against its clock on every request (apiserver pkg/authentication/request/x509).
-func (s *Server) checkDates(call *hardware.Call, r *api.Request) error {
-	if r.Authority == "" { // loopback requests and probes do not verify certificates
+func (s *Server) checkCertValidity(call *hardware.Call, r *api.Request) error {
+	if r.TrustedCA == "" { // loopback requests and probes do not verify certificates
 		return nil
 	}
-	if err := call.Handshake(func() error { return s.verifiedBy(r.Machine) }); err != nil {
+	if err := call.Handshake(func() error { return s.verifyServingCert(r.Machine) }); err != nil {
 		return fmt.Errorf("tls: failed to verify certificate: %w", err)
 	}
-	if now := s.process.Machine().Clock().Now(); r.Expires != 0 && (now.Unix() > r.Expires || s.ca.Check(now) != nil) {
+	if now := s.process.Machine().Clock().Now(); r.CertExpiry != 0 && (now.Unix() > r.CertExpiry || s.ca.Check(now) != nil) {
 		return apierrors.NewUnauthorized("Unauthorized")
 	}
 	return nil
@@ -129,7 +129,7 @@ func (s *Server) checkDates(call *hardware.Call, r *api.Request) error {
 
 // verifyServingCert returns the error with which a client on the given machine rejects the server's certificate, or
 // nil.
-func (s *Server) verifiedBy(machine string) error {
+func (s *Server) verifyServingCert(machine string) error {
 	client := s.process.Machine().Datacenter().Sender(machine)
 	if client == nil {
 		return nil
@@ -141,17 +141,17 @@ func (s *Server) verifiedBy(machine string) error {
 	if s.release.Minor >= 17 { // since v1.17 the server reloads its certificate every minute (apiserver pkg/server/dynamiccertificates)
 		s.readCertificate()
 	}
-	s.noteExpiry(s.certificate.Expired(now))
+	s.setCertExpired(s.certificate.Expired(now))
 	return s.certificate.Check(now)
 }
 
 // setCertExpired records whether clients reject the server's certificate as expired.
-func (s *Server) noteExpiry(now bool) {
-	if s.refused == now {
+func (s *Server) setCertExpired(expired bool) {
+	if s.certExpired == expired {
 		return
 	}
-	s.refused = now
-	if now {
+	s.certExpired = expired
+	if expired {
 		s.scope.Emit(sim.Event{Level: sim.Story, Reason: "CertificateExpired", Object: "machine/" + s.machineName,
 			Message: "the certificate of the API server has expired: clients refuse to connect"})
 	}
@@ -168,7 +168,7 @@ func (s *Server) readCertificate() {
 }
 
 // replyForbidden responds to a request with 403 Forbidden.
-func refuse(call *hardware.Call, r *api.Request, why error) {
+func replyForbidden(call *hardware.Call, r *api.Request, why error) {
 	if r.Resource == nil {
 		call.Reply(&api.Response{Status: 403, Body: why.Error()})
 		return
@@ -187,7 +187,7 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		return
 	}
 	if r.Resource.Review {
-		s.scope.Begin("request", func(p *sim.Proc) {
+		s.scope.GoInline("request", func(p *sim.Proc) {
 			if answer, err := s.review(p, r); err != nil {
 				call.Fail(err)
 			} else {
@@ -197,45 +197,45 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		return
 	}
 	if r.Resource == api.ComponentStatuses {
-		s.scope.Begin("request", func(p *sim.Proc) { s.answerComponentStatuses(p, call, r) })
+		s.scope.GoInline("request", func(p *sim.Proc) { s.serveComponentStatuses(p, call, r) })
 		return
 	}
 	if s.registryOf(r.Resource) == nil {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
 	}
-	if r.Outside && r.Resource.Definition != nil && s.options.watchCache {
-		s.whenCached(r.Resource, func() { s.work(call, r) })
+	if r.External && r.Resource.Definition != nil && s.options.watchCache {
+		s.whenCached(r.Resource, func() { s.serveResource(call, r) })
 		return
 	}
-	s.work(call, r)
+	s.serveResource(call, r)
 }
 
 // serveResource handles a request for a stored resource.
-func (s *Server) work(call *hardware.Call, r *api.Request) {
+func (s *Server) serveResource(call *hardware.Call, r *api.Request) {
 	q := s.newRequest(r)
 	q.call = call
-	if err := q.check(); err != nil {
+	if err := q.validateRequest(); err != nil {
 		call.Fail(err)
 		return
 	}
 	switch {
 	case r.Verb == api.Watch && r.SendInitialEvents:
-		s.scope.Begin("watch", q.watchList)
+		s.scope.GoInline("watch", q.watchList)
 	case r.Verb == api.Watch:
 		q.watch(call)
-	case q.fromCacheAtOnce():
-		q.answer(func(*sim.Proc) (*api.Response, error) { return q.listCached() }, nil)
+	case q.canListImmediately():
+		q.respond(func(*sim.Proc) (*api.Response, error) { return q.listCached() }, nil)
 	default:
-		s.scope.BeginRun("request", q)
+		s.scope.GoTaskInline("request", q)
 	}
 }
 
 // deferUntilServing holds a request that arrives after the port is open but before the server completes TLS handshakes.
 // Go clients abandon a handshake after ten seconds; that timeout is applied here because simulated connections have no
 // handshake.
-func (s *Server) hold(call *hardware.Call) {
-	s.held = append(s.held, call)
+func (s *Server) deferUntilServing(call *hardware.Call) {
+	s.deferredCalls = append(s.deferredCalls, call)
 	if r, ok := call.Request.(*api.Request); !ok || r.Resource == nil { // probes have their own timeouts
 		return
 	}
@@ -258,38 +258,38 @@ func (s *Server) newRequest(r *api.Request) *request {
 		q.mutating = true
 		limit = min(limit, mutatingTimeout)
 	}
-	if r.Within > 0 { // client-go sends its timeout to the server as ?timeout=
-		limit = min(limit, r.Within)
+	if r.Timeout > 0 { // client-go sends its timeout to the server as ?timeout=
+		limit = min(limit, r.Timeout)
 	}
 	q.deadline = s.kernel.Now().Add(limit)
 	return q
 }
 
 // Run handles a request that may need to block.
-func (q *request) Run(p *sim.Proc) { q.answer(q.do, p) }
+func (q *request) Run(p *sim.Proc) { q.respond(q.do, p) }
 
 // respond runs a verb handler and sends its result to the client. It then releases the call, which must not be used
 // afterward.
-func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Proc) {
-	waitedFor := !q.SendInitialEvents && !q.Streams // shutdown does not wait for watches and streams
-	if waitedFor {
-		q.server.began()
+func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Proc) {
+	countsAsInflight := !q.SendInitialEvents && !q.Streams // shutdown does not wait for watches and streams
+	if countsAsInflight {
+		q.server.requestStarted()
 	}
 	resp, err := verb(p)
-	if waitedFor {
-		q.server.ended()
+	if countsAsInflight {
+		q.server.requestFinished()
 	}
 	if err != nil {
-		q.server.kernel.Because(cmp.Or(q.failedBy, q.cause))
+		q.server.kernel.Because(cmp.Or(q.failureCause, q.cause))
 		q.call.Fail(err)
 	} else {
 		if q.Resource == api.Endpoints {
-			if deprecated := warnings.OfVersion(q.server.release.Minor, "v1", "Endpoints"); deprecated != "" {
+			if deprecated := warnings.ForVersion(q.server.release.Minor, "v1", "Endpoints"); deprecated != "" {
 				q.warnings = append([]string{deprecated}, q.warnings...)
 			}
 		}
-		if q.Managed {
-			q.showOwners(resp)
+		if q.ManagedFields {
+			q.addManagedFields(resp)
 		}
 		resp.Warnings, resp.Release = q.warnings, q.server.release
 		q.server.addTable(q.Request, resp)
@@ -299,9 +299,9 @@ func (q *request) answer(verb func(*sim.Proc) (*api.Response, error), p *sim.Pro
 }
 
 // validateRequest rejects a request with an unknown subresource, a missing namespace or body, or an invalid patch.
-func (q *request) check() error {
+func (q *request) validateRequest() error {
 	switch {
-	case !q.Resource.HasSub(q.Subresource), q.Subresource != "" && !served[q.Subresource],
+	case !q.Resource.HasSubresource(q.Subresource), q.Subresource != "" && !servedSubresources[q.Subresource],
 		q.Subresource == "ephemeralcontainers" && q.server.release.Minor < 23: // the EphemeralContainers feature gate is off before v1.23
 		return apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, true)
 	case !q.Resource.Namespaced:
@@ -319,13 +319,13 @@ func (q *request) check() error {
 }
 
 // servedSubresources is the set of subresources that ksim implements.
-var served = map[string]bool{"status": true, "binding": true, "eviction": true, "scale": true, "finalize": true,
+var servedSubresources = map[string]bool{"status": true, "binding": true, "eviction": true, "scale": true, "finalize": true,
 	"approval": true, "resize": true, "ephemeralcontainers": true, "log": true, "exec": true, "attach": true,
 	"portforward": true, "token": true, "proxy": true}
 
 // do executes a request that may block.
 func (q *request) do(p *sim.Proc) (*api.Response, error) {
-	if err := q.askWebhooks(p); err != nil {
+	if err := q.callWebhooks(p); err != nil {
 		return nil, err
 	}
 	if q.Resource.Rare {
@@ -337,8 +337,8 @@ func (q *request) do(p *sim.Proc) (*api.Response, error) {
 func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 	switch q.Verb {
 	case api.Get:
-		if q.Subresource == "log" || connects(q.Subresource) {
-			return q.passOn(p)
+		if q.Subresource == "log" || isConnectSubresource(q.Subresource) {
+			return q.proxyToKubelet(p)
 		}
 		if q.Subresource == "proxy" {
 			return q.proxy(p)
@@ -364,10 +364,10 @@ func (q *request) doVerb(p *sim.Proc) (*api.Response, error) {
 		case "finalize":
 			return q.finalizeNamespace(p)
 		}
-		if q.applies() && q.Subresource == "" {
+		if q.isApply() && q.Subresource == "" {
 			return q.applyPatch(p)
 		}
-		if q.Verb == api.Update && q.Subresource == "" && q.Outside {
+		if q.Verb == api.Update && q.Subresource == "" && q.External {
 			return q.put(p)
 		}
 		return q.updateObject(p)
@@ -389,10 +389,10 @@ func (q *request) component() string {
 }
 
 // traceLevel returns the trace level of a write. Heartbeats, lock renewals and probe writes are routine.
-func (q *request) levelOf(obj, old api.Object) sim.Level {
+func (q *request) traceLevel(obj, old api.Object) sim.Level {
 	switch q.Resource {
 	case api.Endpoints:
-		if old != nil && renewsLock(obj, old) {
+		if old != nil && isLockRenewal(obj, old) {
 			return sim.Routine
 		}
 	case api.ConfigMaps:
@@ -404,7 +404,7 @@ func (q *request) levelOf(obj, old api.Object) sim.Level {
 			return sim.Routine
 		}
 	case api.Nodes:
-		if q.Subresource == "status" && old != nil && onlyHeartbeat(obj.(*corev1.Node), old.(*corev1.Node)) {
+		if q.Subresource == "status" && old != nil && isHeartbeatOnly(obj.(*corev1.Node), old.(*corev1.Node)) {
 			return sim.Routine
 		}
 	}
@@ -417,7 +417,7 @@ const leaderAnnotation = "control-plane.alpha.kubernetes.io/leader"
 
 // isLockRenewal reports whether a write to an Endpoints object renews a leader election lock without changing its
 // holder.
-func renewsLock(obj, old api.Object) bool {
+func isLockRenewal(obj, old api.Object) bool {
 	record, was := obj.GetAnnotations()[leaderAnnotation], old.GetAnnotations()[leaderAnnotation]
 	return record != was && lockHolder(record) == lockHolder(was)
 }
@@ -430,7 +430,7 @@ func lockHolder(record string) string {
 }
 
 // isHeartbeatOnly reports whether a Node status update changes nothing but heartbeat times.
-func onlyHeartbeat(obj, old *corev1.Node) bool {
+func isHeartbeatOnly(obj, old *corev1.Node) bool {
 	if len(obj.Status.Conditions) != len(old.Status.Conditions) || len(obj.Status.Images) != len(old.Status.Images) ||
 		len(obj.Status.Addresses) != len(old.Status.Addresses) || obj.Status.NodeInfo != old.Status.NodeInfo {
 		return false
@@ -446,14 +446,14 @@ func onlyHeartbeat(obj, old *corev1.Node) bool {
 
 // isAnonymous reports whether a request has no credentials, as is the case for health probes.
 func isAnonymous(r *api.Request) bool {
-	return r.Token == "" && (r.User == "" || r.User == anonymousUser && (r.As == nil || r.As.User == anonymousUser))
+	return r.Token == "" && (r.User == "" || r.User == anonymousUser && (r.Impersonate == nil || r.Impersonate.User == anonymousUser))
 }
 
 // authorizeDuringStartup returns a 403 error while the RBAC authorizer has not yet synced its roles. It exempts those
 // who need no roles: the API server itself, kubelets (through the Node authorizer) and system:masters (apiserver
 // pkg/authorization/authorizerfactory NewPrivilegedGroups), which included kubeadm's admin.conf before v1.29.
-func (s *Server) authorize(r *api.Request) error {
-	if s.rolesKnown || r.User == loopbackUser || strings.HasPrefix(r.User, "system:node:") {
+func (s *Server) authorizeDuringStartup(r *api.Request) error {
+	if s.rbacSynced || r.User == loopbackUser || strings.HasPrefix(r.User, "system:node:") {
 		return nil
 	}
 	if slices.Contains(userOf(r, s.release).Groups, mastersGroup) {
@@ -463,5 +463,5 @@ func (s *Server) authorize(r *api.Request) error {
 	if user == "" {
 		user = "system:anonymous"
 	}
-	return actionOf(r).refusal(user, nil)
+	return actionOf(r).forbiddenError(user, nil)
 }

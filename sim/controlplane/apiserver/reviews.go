@@ -56,50 +56,50 @@ func (s *Server) review(p *sim.Proc, r *api.Request) (api.Object, error) {
 }
 
 // accessAttributes holds the attributes common to all kinds of access review.
-type question struct {
+type accessAttributes struct {
 	resource *authorizationv1.ResourceAttributes
 	path     *authorizationv1.NonResourceAttributes
 }
 
 // reviewAccess validates an access review and fills in its status.
 func (s *Server) reviewAccess(p *sim.Proc, r *api.Request, answer api.Object) error {
-	var wrong field.ErrorList
+	var errs field.ErrorList
 	switch o := answer.(type) {
 	case *authorizationv1.SelfSubjectAccessReview:
-		q := question{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
-		wrong = q.check()
-		if len(wrong) == 0 {
-			who, held := subjectOf(r)
-			o.Status = s.status(p, who, held, q)
+		q := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
+		errs = q.validate()
+		if len(errs) == 0 {
+			who, usesRBAC := subjectOf(r)
+			o.Status = s.accessReviewStatus(p, who, usesRBAC, q)
 		}
 	case *authorizationv1.SubjectAccessReview:
-		q := question{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
-		wrong = append(q.check(), checkSubject(&o.Spec)...)
-		if len(wrong) == 0 {
-			o.Status = s.status(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
+		q := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
+		errs = append(q.validate(), checkSubject(&o.Spec)...)
+		if len(errs) == 0 {
+			o.Status = s.accessReviewStatus(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	case *authorizationv1.LocalSubjectAccessReview:
-		q, at := question{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}, field.NewPath("spec")
-		wrong = append(q.check(), checkSubject(&o.Spec)...)
+		q, at := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}, field.NewPath("spec")
+		errs = append(q.validate(), checkSubject(&o.Spec)...)
 		if q.resource != nil && q.resource.Namespace != o.Namespace {
-			wrong = append(wrong, field.Invalid(at.Child("resourceAttributes", "namespace"), q.resource.Namespace,
+			errs = append(errs, field.Invalid(at.Child("resourceAttributes", "namespace"), q.resource.Namespace,
 				"must match metadata.namespace"))
 		}
 		if q.path != nil {
-			wrong = append(wrong, field.Invalid(at.Child("nonResourceAttributes"), q.path,
+			errs = append(errs, field.Invalid(at.Child("nonResourceAttributes"), q.path,
 				"disallowed on this kind of request"))
 		}
-		if len(wrong) == 0 {
-			o.Status = s.status(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
+		if len(errs) == 0 {
+			o.Status = s.accessReviewStatus(p, subject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	}
-	if len(wrong) > 0 {
-		return apierrors.NewInvalid(r.Resource.GVK.GroupKind(), "", wrong)
+	if len(errs) > 0 {
+		return apierrors.NewInvalid(r.Resource.GVK.GroupKind(), "", errs)
 	}
 	return nil
 }
 
-func (q *question) check() field.ErrorList {
+func (q *accessAttributes) validate() field.ErrorList {
 	at := field.NewPath("spec")
 	switch {
 	case q.resource != nil && q.path != nil:
@@ -121,8 +121,8 @@ func checkSubject(s *authorizationv1.SubjectAccessReviewSpec) field.ErrorList {
 }
 
 // accessReviewStatus evaluates an access review. usesRBAC is false for users who are allowed everything.
-func (s *Server) status(p *sim.Proc, who subject, held bool,
-	q question) authorizationv1.SubjectAccessReviewStatus {
+func (s *Server) accessReviewStatus(p *sim.Proc, who subject, usesRBAC bool,
+	q accessAttributes) authorizationv1.SubjectAccessReviewStatus {
 	var a action
 	if at := q.resource; at != nil {
 		a = action{verb: at.Verb, group: at.Group, resource: at.Resource, name: at.Name, namespace: at.Namespace}
@@ -132,10 +132,10 @@ func (s *Server) status(p *sim.Proc, who subject, held bool,
 	} else {
 		a = action{verb: strings.ToLower(q.path.Verb), path: q.path.Path}
 	}
-	if !held || !s.roles {
+	if !usesRBAC || !s.rbacEnabled {
 		return authorizationv1.SubjectAccessReviewStatus{Allowed: true}
 	}
-	allowed, reason, err := s.decide(p, who, a)
+	allowed, reason, err := s.authorizeRBAC(p, who, a)
 	if err != nil {
 		reason = err.Error()
 	}
@@ -161,7 +161,7 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	if !held {
 		who = subject{r.User, []string{mastersGroup, authenticatedGroup}}
 	}
-	if !s.roles { // without RBAC, everything is allowed (pkg/authorization/authorizerfactory/builtin.go)
+	if !s.rbacEnabled { // without RBAC, everything is allowed (pkg/authorization/authorizerfactory/builtin.go)
 		all := []string{"*"}
 		add(nil, []rbacv1.PolicyRule{{Verbs: all, APIGroups: all, Resources: all}, {Verbs: all, NonResourceURLs: all}})
 	} else if err := s.visitRules(p, who, namespace, add); err != nil {
@@ -175,8 +175,8 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	if who, held := subjectOf(r); held {
 		info := authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
-		if r.As != nil {
-			info.UID, info.Extra = r.As.UID, extraAs[authenticationv1.ExtraValue](r.As.Extra)
+		if r.Impersonate != nil {
+			info.UID, info.Extra = r.Impersonate.UID, convertExtra[authenticationv1.ExtraValue](r.Impersonate.Extra)
 		}
 		return info
 	}
@@ -193,7 +193,7 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 }
 
 // convertExtra converts a user's extra attributes between the equivalent types of different API groups.
-func extraAs[To, From ~[]string](extra map[string]From) map[string]To {
+func convertExtra[To, From ~[]string](extra map[string]From) map[string]To {
 	if len(extra) == 0 {
 		return nil
 	}
@@ -215,18 +215,18 @@ func (s *Server) authenticate(p *sim.Proc, r *api.Request) (*api.Request, error)
 	r = &own
 	r.User = status.User.Username
 	who := subject{r.User, status.User.Groups}
-	if r.As == nil {
-		r.As = &api.Impersonation{User: who.name, Groups: who.groups, UID: status.User.UID,
-			Extra: extraAs[[]string](status.User.Extra)}
+	if r.Impersonate == nil {
+		r.Impersonate = &api.Impersonation{User: who.name, Groups: who.groups, UID: status.User.UID,
+			Extra: convertExtra[[]string](status.User.Extra)}
 		return r, nil
 	}
-	a := action{verb: "impersonate", resource: "users", name: r.As.User}
-	if account, ok := strings.CutPrefix(r.As.User, accountPrefix); ok {
+	a := action{verb: "impersonate", resource: "users", name: r.Impersonate.User}
+	if account, ok := strings.CutPrefix(r.Impersonate.User, serviceAccountPrefix); ok {
 		a.resource = "serviceaccounts"
 		a.namespace, a.name, _ = strings.Cut(account, ":")
 	}
-	if allowed, err := s.may(p, who, a); s.roles && !allowed {
-		return nil, apierrors.NewForbidden(schema.GroupResource{Resource: a.resource}, a.name, a.refusal(who.name, err))
+	if allowed, err := s.isAllowed(p, who, a); s.rbacEnabled && !allowed {
+		return nil, apierrors.NewForbidden(schema.GroupResource{Resource: a.resource}, a.name, a.forbiddenError(who.name, err))
 	}
 	return r, nil
 }

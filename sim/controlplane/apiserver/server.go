@@ -32,7 +32,7 @@ type Server struct {
 	process     *hardware.Process
 	kernel      *sim.Kernel
 	scope       *sim.Scope
-	family      *Family
+	shared      *Shared
 	release     *api.Release
 	options     options
 	random      *sim.Stream
@@ -41,21 +41,21 @@ type Server struct {
 	podChecks   policy.Evaluator // the Pod Security evaluator, created on first use
 
 	certificate, ca hardware.Certificate // the serving certificate and the client CA certificate
-	refused         bool                 // clients reject the serving certificate because it has expired
+	certExpired     bool                 // clients reject the serving certificate because it has expired
 	view            *View
 	advertised      []byte // the encoded Endpoints object that renewLeaseKey writes
 
-	http     *hardware.Server
-	serving  bool
-	held     []*hardware.Call // requests that arrived after the port opened but before serving began
-	inflight int              // number of requests in progress, excluding watches
-	idle     sim.Signal
+	http          *hardware.Server
+	serving       bool
+	deferredCalls []*hardware.Call // requests that arrived after the port opened but before serving began
+	inflight      int              // number of requests in progress, excluding watches
+	idle          sim.Signal
 
 	etcd          etcdClient // client for non-resource keys, used for compaction and endpoint leases
 	etcdCluster   uint64     // ID of the etcd cluster that last responded
 	registries    map[*api.Resource]*registry
-	custom        custom // state of CRDs and custom resources
-	catalog       catalog
+	custom        crdState // state of CRDs and custom resources
+	catalog       discoveryState
 	caches        []*watchCache // all watch caches, in resource order
 	unreadyCaches int
 	eventLeases   eventLeases
@@ -64,13 +64,13 @@ type Server struct {
 	webhooks      webhookClients
 	kubelets      *hardware.Transport // transport to kubelets, created on first use
 
-	etcdHealth, etcdReadiness *etcdCheck
-	doneHooks                 map[string]bool
-	hooksDone                 bool
-	staticTokens              map[string]authenticationv1.UserInfo // users from --token-auth-file, by token
-	roles                     bool                                 // --authorization-mode includes RBAC
-	rolesKnown, rolesMade     bool
-	terminating               bool
+	etcdHealth, etcdReadiness    *etcdCheck
+	doneHooks                    map[string]bool
+	hooksDone                    bool
+	staticTokens                 map[string]authenticationv1.UserInfo // users from --token-auth-file, by token
+	rbacEnabled                  bool                                 // --authorization-mode includes RBAC
+	rbacSynced, rbacBootstrapped bool
+	terminating                  bool
 }
 
 // registry is the storage of one resource: its etcd client and watch cache.
@@ -88,7 +88,7 @@ type View struct {
 // Ready reports whether /readyz would return ok, based on the latest etcd checks.
 func (v *View) Ready() bool {
 	s := v.server
-	return s.hooksDone && !s.terminating && s.etcdHealth.last == nil && s.etcdReadiness.last == nil
+	return s.hooksDone && !s.terminating && s.etcdHealth.lastErr == nil && s.etcdReadiness.lastErr == nil
 }
 
 // Started reports whether the server has finished starting and is not shutting down, which is all that /readyz requires
@@ -104,7 +104,7 @@ func (v *View) Checked() sim.Time {
 }
 
 // Expired reports whether clients reject the server's certificate as expired.
-func (v *View) Expired() bool { return v.server.refused }
+func (v *View) Expired() bool { return v.server.certExpired }
 
 // EtcdCluster returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
 func (v *View) EtcdCluster() uint64 { return v.server.etcdCluster }
@@ -112,36 +112,36 @@ func (v *View) EtcdCluster() uint64 { return v.server.etcdCluster }
 // Changes returns a counter that increases whenever the view may have changed.
 func (v *View) Changes() uint64 { return v.changes }
 
-func (v *View) note() {
+func (v *View) markChanged() {
 	v.changes++
 	v.server.process.Changed()
 }
 
 // Main runs the given version of kube-apiserver, such as v1.36.0, in process p. argv excludes the program name. The
 // process exits if ksim does not support the version.
-func (f *Family) Main(p *hardware.Process, argv []string, version string) {
+func (f *Shared) Main(p *hardware.Process, argv []string, version string) {
 	release, err := api.ParseRelease(version)
 	if err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
-	f.forgetLost()
+	f.dropStaleWrites()
 	f.start(p, release, argv)
 }
 
-func (f *Family) start(p *hardware.Process, release *api.Release, argv []string) {
-	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), family: f, release: release,
+func (f *Shared) start(p *hardware.Process, release *api.Release, argv []string) {
+	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), shared: f, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, doneHooks: map[string]bool{}}
 	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
 	flags := newFlags(&s.options, release.Minor)
 	if !flags.ParseOrExit(p, argv) {
 		return
 	}
-	if err := s.options.check(); err != nil {
+	if err := s.options.validate(); err != nil {
 		p.Exit(1, "Error: "+err.Error())
 		return
 	}
-	if err := s.options.missingFile(p); err != nil {
+	if err := s.options.checkFiles(p); err != nil {
 		p.Exit(1, err.Error())
 		return
 	}
@@ -160,12 +160,12 @@ func (f *Family) start(p *hardware.Process, release *api.Release, argv []string)
 }
 
 // newEtcdClient creates an etcd client. Each resource has its own, with separate connections and backoff.
-func (s *Server) newEtcdClient() etcdClient { return s.family.connect(s) }
+func (s *Server) newEtcdClient() etcdClient { return s.shared.connect(s) }
 
 // etcdEndpoints returns the etcd endpoints that the server can use.
 func (s *Server) etcdEndpoints() []string {
 	servers := s.options.etcdServers
-	if s.release.EtcdByFirstName && strings.HasPrefix(servers[0], "https://") {
+	if s.release.EtcdTLSUsesFirstHost && strings.HasPrefix(servers[0], "https://") {
 		return servers[:1] // the other members fail TLS verification, since their certificates lack the first host's name
 	}
 	return servers
@@ -174,8 +174,8 @@ func (s *Server) etcdEndpoints() []string {
 func connectEtcd(s *Server) etcdClient {
 	client := raft.NewClient(s.process, raft.ClientConfig{Endpoints: s.etcdEndpoints(),
 		KeepAliveTime: etcdKeepAliveTime, KeepAliveTimeout: etcdKeepAliveTimeout,
-		Unreachable: func(endpoint string, err error) { s.process.Log(etcdUnreachable{endpoint, err}) }})
-	s.process.Needs(client.Silence)
+		OnDialFailed: func(endpoint string, err error) { s.process.Log(etcdUnreachable{endpoint, err}) }})
+	s.process.AddDependency(client.SilenceCause)
 	return client
 }
 
@@ -218,14 +218,14 @@ func (s *Server) registryOf(r *api.Resource) *registry {
 }
 
 // onCacheReady recounts the unready watch caches. Each cache calls it when it becomes ready.
-func (s *Server) cacheReady() {
+func (s *Server) onCacheReady() {
 	s.unreadyCaches = 0
 	for _, c := range s.caches {
 		if !c.ready {
 			s.unreadyCaches++
 		}
 	}
-	s.view.note()
+	s.view.markChanged()
 }
 
 // listen opens the secure port. Connections are accepted from then on, but TLS handshakes wait until the server is
@@ -244,29 +244,29 @@ func (s *Server) listen() bool {
 // serve starts handling requests, beginning with the deferred ones.
 func (s *Server) serve() {
 	s.serving = true
-	held := s.held
-	s.held = nil
+	held := s.deferredCalls
+	s.deferredCalls = nil
 	for _, call := range held {
 		if !call.Done() {
 			s.handle(call)
 		}
 	}
-	s.view.note()
+	s.view.markChanged()
 }
 
-func (s *Server) began() { s.inflight++ }
+func (s *Server) requestStarted() { s.inflight++ }
 
-func (s *Server) ended() {
+func (s *Server) requestFinished() {
 	if s.inflight--; s.inflight == 0 {
 		s.idle.Broadcast()
 	}
 }
 
 // loopback executes a request from the server to itself, as its built-in controllers do over the loopback connection.
-func (s *Server) internal(p *sim.Proc, r *api.Request) (*api.Response, error) {
+func (s *Server) loopback(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	r.User, r.UserAgent = loopbackUser, componentName
 	q := s.newRequest(r)
-	if err := q.check(); err != nil {
+	if err := q.validateRequest(); err != nil {
 		return nil, err
 	}
 	return q.do(p)

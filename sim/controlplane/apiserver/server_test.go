@@ -28,7 +28,7 @@ func newConfigMap(name string) *corev1.ConfigMap {
 }
 
 func TestServerIsReadyWithinItsMeasuredTime(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	began := b.k.Now()
 	b.run(50 * time.Millisecond)
 	for !b.server.View().(*View).Ready() {
@@ -40,7 +40,7 @@ func TestServerIsReadyWithinItsMeasuredTime(t *testing.T) {
 }
 
 func TestSystemObjectsExistOnceReady(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	b.run(time.Second)
 	resp, err := b.request(&api.Request{Verb: api.List, Resource: api.Namespaces})
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestSystemObjectsExistOnceReady(t *testing.T) {
 }
 
 func TestComponentsAreForbiddenUntilRolesAreKnown(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	var refused, held int
 	var texts []string
 	b.user.Go("kcm", func(p *sim.Proc) {
@@ -98,7 +98,7 @@ func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 		{29, "kubernetes-admin", true},
 		{29, "kubernetes-super-admin", false},
 	} {
-		b := newBenchOf(t, test.minor)
+		b := newFixtureForRelease(t, test.minor)
 		forbidden, answered := false, false
 		b.user.Go("kubectl", func(p *sim.Proc) {
 			for !answered {
@@ -114,16 +114,16 @@ func TestSystemMastersNeedNoRolesWhileTheServerStarts(t *testing.T) {
 	}
 }
 
-func TestUnknownFlagEndsTheProcess(t *testing.T) {
-	b := newBench(t, "--no-such-flag")
+func TestUnknownFlagExitsProcess(t *testing.T) {
+	b := newFixture(t, "--no-such-flag")
 	var status hardware.ExitStatus
 	b.server.Wait(b.k.Root(), func(s hardware.ExitStatus) { status = s })
 	b.run(time.Second)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Why: "Error: unknown flag: --no-such-flag"}, status)
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "Error: unknown flag: --no-such-flag"}, status)
 }
 
-func TestWriterOfAnOldVersionGetsAConflict(t *testing.T) {
-	b := newBench(t).ready()
+func TestStaleUpdateGetsConflict(t *testing.T) {
+	b := newFixture(t).waitReady()
 	resp, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	first := resp.Object.DeepCopyObject().(*corev1.ConfigMap)
@@ -138,8 +138,8 @@ func TestWriterOfAnOldVersionGetsAConflict(t *testing.T) {
 		`changes to the latest version and try again`, err.Error())
 }
 
-func TestCreateRefusesWhatExistsAndMissingNamespaces(t *testing.T) {
-	b := newBench(t).ready()
+func TestCreateRejectsDuplicateAndMissingNamespace(t *testing.T) {
+	b := newFixture(t).waitReady()
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	_, err = b.create(newConfigMap("cm"))
@@ -151,7 +151,7 @@ func TestCreateRefusesWhatExistsAndMissingNamespaces(t *testing.T) {
 }
 
 func TestUpdateThatChangesNothingIsNotWritten(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	resp, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	version := resp.Object.GetResourceVersion()
@@ -161,7 +161,7 @@ func TestUpdateThatChangesNothingIsNotWritten(t *testing.T) {
 }
 
 func TestPodGetsTolerationsPriorityAndAccount(t *testing.T) {
-	b := newBench(t, "--default-unreachable-toleration-seconds=30").ready()
+	b := newFixture(t, "--default-unreachable-toleration-seconds=30").waitReady()
 	resp, err := b.create(newPod("web-1"))
 	require.NoError(t, err)
 	pod := resp.Object.(*corev1.Pod)
@@ -172,12 +172,12 @@ func TestPodGetsTolerationsPriorityAndAccount(t *testing.T) {
 	assert.Equal(t, "default", pod.Spec.ServiceAccountName)
 }
 
-func TestPriorityOfAPodIsThatOfItsClass(t *testing.T) {
+func TestPodPriorityComesFromPriorityClass(t *testing.T) {
 	class := func(name string, value int32, policy corev1.PreemptionPolicy, isDefault bool) *schedulingv1.PriorityClass {
 		return &schedulingv1.PriorityClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Value: value, GlobalDefault: isDefault,
 			PreemptionPolicy: &policy}
 	}
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	for _, c := range []*schedulingv1.PriorityClass{class("gentle", 500, corev1.PreemptNever, false),
 		class("usual", 7, corev1.PreemptLowerPriority, true)} {
 		_, err := b.create(c)
@@ -215,7 +215,7 @@ func TestPriorityOfAPodIsThatOfItsClass(t *testing.T) {
 // v1.12 to v1.16 restrict the system PriorityClasses to kube-system. preemptionPolicy is set only since v1.19.
 func TestSystemClassesOfOlderReleases(t *testing.T) {
 	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} { // any order: each release has its own server
-		b := newBenchOf(t, minor).ready()
+		b := newFixtureForRelease(t, minor).waitReady()
 		pod := newPod("a")
 		pod.Spec.PriorityClassName = "system-node-critical"
 		resp, err := b.create(pod)
@@ -229,8 +229,8 @@ func TestSystemClassesOfOlderReleases(t *testing.T) {
 	}
 }
 
-func TestWriteOfTheTraceNamesTheRequester(t *testing.T) {
-	b := newBench(t).ready()
+func TestTraceAttributesWriteToRequester(t *testing.T) {
+	b := newFixture(t).waitReady()
 	resp, err := b.create(newPod("web-1"))
 	require.NoError(t, err)
 	id := b.k.Trace().WriteOf(api.Revision(resp.Object))
@@ -241,35 +241,35 @@ func TestWriteOfTheTraceNamesTheRequester(t *testing.T) {
 	assert.Equal(t, "kubectl", event.Component)
 }
 
-func TestGraceOfAPodIsItsOwnOnlyWhileAKubeletStopsIt(t *testing.T) {
+func TestGracePeriodAppliesOnlyToScheduledActivePods(t *testing.T) {
 	seconds := func(n int64) *int64 { return &n }
 	pod := newPod("web-1")
 	pod.Spec.TerminationGracePeriodSeconds = seconds(30)
-	assert.Equal(t, int64(0), podGrace(pod, nil), "not scheduled")
+	assert.Equal(t, int64(0), podGracePeriod(pod, nil), "not scheduled")
 	pod.Spec.NodeName = "worker-1"
-	assert.Equal(t, int64(30), podGrace(pod, nil))
-	assert.Equal(t, int64(5), podGrace(pod, seconds(5)))
-	assert.Equal(t, int64(1), podGrace(pod, seconds(-1)))
+	assert.Equal(t, int64(30), podGracePeriod(pod, nil))
+	assert.Equal(t, int64(5), podGracePeriod(pod, seconds(5)))
+	assert.Equal(t, int64(1), podGracePeriod(pod, seconds(-1)))
 	pod.Status.Phase = corev1.PodFailed
-	assert.Equal(t, int64(0), podGrace(pod, seconds(5)), "finished")
+	assert.Equal(t, int64(0), podGracePeriod(pod, seconds(5)), "finished")
 }
 
-func (b *bench) boundPod(name, node string) {
+func (b *fixture) createBoundPod(name, node string) {
 	b.t.Helper()
 	_, err := b.create(newPod(name))
 	require.NoError(b.t, err)
 	require.NoError(b.t, b.bind(name, node))
 }
 
-func (b *bench) deletePod(name string, grace *int64) error {
+func (b *fixture) deletePod(name string, grace *int64) error {
 	_, err := b.request(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: "default", Name: name,
 		GracePeriodSeconds: grace})
 	return err
 }
 
-func TestDeletionOfAPodIsAMarkThatCanOnlyBeShortened(t *testing.T) {
-	b := newBench(t).ready()
-	b.boundPod("web-1", "worker-1")
+func TestRepeatedDeleteCanOnlyShortenGracePeriod(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createBoundPod("web-1", "worker-1")
 	get := func() (*corev1.Pod, error) {
 		resp, err := b.get(api.Pods, "web-1")
 		if err != nil {
@@ -298,8 +298,8 @@ func TestDeletionOfAPodIsAMarkThatCanOnlyBeShortened(t *testing.T) {
 }
 
 func TestForcedDeletionIsSeenAsTwoChanges(t *testing.T) {
-	b := newBench(t).ready()
-	b.boundPod("web-1", "worker-1")
+	b := newFixture(t).waitReady()
+	b.createBoundPod("web-1", "worker-1")
 	w := b.watch(&api.Request{Resource: api.Pods, Namespace: "default"})
 	b.run(time.Second)
 	zero := int64(0)
@@ -307,8 +307,8 @@ func TestForcedDeletionIsSeenAsTwoChanges(t *testing.T) {
 	assert.Equal(t, []string{"ADDED web-1", "MODIFIED web-1", "DELETED web-1"}, w.strings())
 }
 
-func TestFinalizerKeepsADeletedObjectUntilItIsTakenOff(t *testing.T) {
-	b := newBench(t).ready()
+func TestFinalizerBlocksDeletionUntilRemoved(t *testing.T) {
+	b := newFixture(t).waitReady()
 	foreground := metav1.DeletePropagationForeground
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
@@ -326,16 +326,16 @@ func TestFinalizerKeepsADeletedObjectUntilItIsTakenOff(t *testing.T) {
 }
 
 func TestBindingOfABoundPodIsRefused(t *testing.T) {
-	b := newBench(t).ready()
-	b.boundPod("web-1", "worker-1")
+	b := newFixture(t).waitReady()
+	b.createBoundPod("web-1", "worker-1")
 	assert.EqualError(t, b.bind("web-1", "worker-2"), `Operation cannot be fulfilled on pods/binding "web-1": `+
 		`pod web-1 is already assigned to node "worker-1"`)
 }
 
 func TestListSelectsByFieldsAndRefusesUnknownOnes(t *testing.T) {
-	b := newBench(t).ready()
-	b.boundPod("web-1", "worker-1")
-	b.boundPod("web-2", "worker-2")
+	b := newFixture(t).waitReady()
+	b.createBoundPod("web-1", "worker-1")
+	b.createBoundPod("web-2", "worker-2")
 	for _, version := range []string{"", "0"} {
 		resp, err := b.request(&api.Request{Verb: api.List, Resource: api.Pods, ResourceVersion: version,
 			FieldSelector: fields.ParseSelectorOrDie("spec.nodeName=worker-2")})

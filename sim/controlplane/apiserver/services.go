@@ -28,11 +28,11 @@ import (
 
 // ipAddressObjectsSince is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
 // MultiCIDRServiceAllocator: GA in v1.33).
-const addressesSince = 33
+const ipAddressObjectsSince = 33
 
 // addressKey returns the etcd key that marks a cluster IP as allocated.
 func (s *Server) addressKey(address string) []byte {
-	if s.release.Minor < addressesSince {
+	if s.release.Minor < ipAddressObjectsSince {
 		return []byte("/registry/ranges/serviceips/" + address)
 	}
 	return []byte(api.IPAddresses.Key("", address))
@@ -55,33 +55,33 @@ func (q *request) addressValue(address string, svc *corev1.Service) []byte {
 }
 
 // maxAllocateAttempts is how many random IPs are tried before the range is reported as full.
-const allocateTries = 64
+const maxAllocateAttempts = 64
 
-func nothing() {}
+func noop() {}
 
 // allocate assigns a new Service its cluster IP and node ports. Call release if the Service cannot be stored.
 func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err error) {
 	svc, ok := obj.(*corev1.Service)
 	if !ok {
-		return nothing, nil
+		return noop, nil
 	}
 	if err := q.checkFamilies(svc); err != nil {
-		return nothing, err
+		return noop, err
 	}
 	if err := q.allocateNodePorts(svc); err != nil {
-		return nothing, err
+		return noop, err
 	}
 	if svc.Spec.Type == corev1.ServiceTypeExternalName {
-		return nothing, nil
+		return noop, nil
 	}
 	if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 		svc.Spec.ClusterIPs = []string{corev1.ClusterIPNone}
 		setFamilies(svc)
-		return nothing, nil
+		return noop, nil
 	}
 	address, err := q.allocateAddress(p, svc)
 	if err != nil || q.DryRun {
-		return nothing, err
+		return noop, err
 	}
 	svc.Spec.ClusterIP, svc.Spec.ClusterIPs = address, []string{address}
 	setFamilies(svc)
@@ -89,7 +89,7 @@ func (q *request) allocate(p *sim.Proc, obj api.Object) (release func(), err err
 }
 
 // invalidServiceField returns an Invalid error for a Service field whose value the cluster cannot provide.
-func (q *request) refuseField(svc *corev1.Service, at *field.Path, value any, why string) error {
+func (q *request) invalidServiceField(svc *corev1.Service, at *field.Path, value any, why string) error {
 	return apierrors.NewInvalid(q.Resource.GVK.GroupKind(), svc.Name, field.ErrorList{field.Invalid(at, value, why)})
 }
 
@@ -102,31 +102,31 @@ func (q *request) checkFamilies(svc *corev1.Service) error {
 	}
 	policy := ptr.Deref(s.IPFamilyPolicy, corev1.IPFamilyPolicySingleStack)
 	if policy == corev1.IPFamilyPolicySingleStack && len(s.IPFamilies) > 1 {
-		return q.refuseField(svc, at.Child("ipFamilyPolicy"), policy,
+		return q.invalidServiceField(svc, at.Child("ipFamilyPolicy"), policy,
 			"must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified")
 	}
 	if i := slices.IndexFunc(append([]string{s.ClusterIP}, s.ClusterIPs...), netutils.IsIPv6String); i >= 0 {
-		return q.refuseField(svc, at.Child("clusterIPs").Index(max(i-1, 0)), s.ClusterIPs,
+		return q.invalidServiceField(svc, at.Child("clusterIPs").Index(max(i-1, 0)), s.ClusterIPs,
 			"may not use IPv6 on a cluster which is not configured for it")
 	}
 	if policy == corev1.IPFamilyPolicyRequireDualStack {
-		return q.refuseField(svc, at.Child("ipFamilyPolicy"), policy,
+		return q.invalidServiceField(svc, at.Child("ipFamilyPolicy"), policy,
 			"this cluster is not configured for dual-stack services")
 	}
 	if i := slices.Index(s.IPFamilies, corev1.IPv6Protocol); i >= 0 {
-		return q.refuseField(svc, at.Child("ipFamilies").Index(i), s.IPFamilies[i], "not configured on this cluster")
+		return q.invalidServiceField(svc, at.Child("ipFamilies").Index(i), s.IPFamilies[i], "not configured on this cluster")
 	}
 	return nil
 }
 
 // outOfRangeReason returns why an IP is outside the Service IP range, or "" if it is inside.
-func (s *Server) outOfRange(address string) string {
-	prefix, err := netip.ParsePrefix(firstOf(s.options.serviceCIDR))
+func (s *Server) outOfRangeReason(address string) string {
+	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	ip, _ := netip.ParseAddr(address) // an invalid IP is in no range
 	switch {
 	case err != nil, prefix.Contains(ip) && ip != prefix.Masked().Addr() && prefix.Contains(ip.Next()):
 		return ""
-	case s.release.Minor >= addressesSince:
+	case s.release.Minor >= ipAddressObjectsSince:
 		return "the provided network does not match the current range"
 	}
 	return fmt.Sprintf("the provided IP (%s) is not in the valid range. The range of valid IPs is %s", address, prefix)
@@ -144,20 +144,20 @@ func setFamilies(svc *corev1.Service) {
 // allocateAddress allocates the cluster IP that the Service requests, or a random one.
 func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, error) {
 	if wanted := svc.Spec.ClusterIP; wanted != "" {
-		why := q.server.outOfRange(wanted)
+		why := q.server.outOfRangeReason(wanted)
 		if why == "" && q.DryRun {
 			return wanted, nil
 		}
 		if why == "" {
-			if taken, err := q.takeAddress(p, wanted, svc); err != nil || taken {
+			if taken, err := q.tryAllocateAddress(p, wanted, svc); err != nil || taken {
 				return wanted, err
 			}
 			why = "provided IP is already allocated"
 		}
-		return "", q.refuseField(svc, field.NewPath("spec", "clusterIPs"), []string{wanted},
+		return "", q.invalidServiceField(svc, field.NewPath("spec", "clusterIPs"), []string{wanted},
 			"failed to allocate IP "+wanted+": "+why)
 	}
-	for range allocateTries {
+	for range maxAllocateAttempts {
 		address, err := q.server.randomAddress()
 		if err != nil {
 			return "", err
@@ -165,7 +165,7 @@ func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, err
 		if q.DryRun {
 			return address, nil
 		}
-		if taken, err := q.takeAddress(p, address, svc); err != nil || taken {
+		if taken, err := q.tryAllocateAddress(p, address, svc); err != nil || taken {
 			return address, err
 		}
 	}
@@ -173,14 +173,14 @@ func (q *request) allocateAddress(p *sim.Proc, svc *corev1.Service) (string, err
 }
 
 // tryAllocateAddress creates the etcd key for an IP and reports whether the IP was free.
-func (q *request) takeAddress(p *sim.Proc, address string, svc *corev1.Service) (taken bool, err error) {
+func (q *request) tryAllocateAddress(p *sim.Proc, address string, svc *corev1.Service) (allocated bool, err error) {
 	key := q.server.addressKey(address)
 	resp, err := q.client.Txn(p, &raft.TxnRequest{
 		Compare: []raft.Compare{{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key}},
 		Success: []raft.RequestOp{{Put: &raft.PutRequest{Key: key, Value: q.addressValue(address, svc)}}},
-	}, q.within())
+	}, q.timeLeft())
 	if err != nil {
-		return false, q.etcdFailed(err)
+		return false, q.etcdError(err)
 	}
 	p.Because(q.cause)
 	return resp.Succeeded, nil
@@ -199,7 +199,7 @@ func (s *Server) releaseAddress(address string) {
 // randomAddress picks an IP from the upper part of the Service range. The lower part is reserved for user-chosen IPs
 // (pkg/registry/core/service/ipallocator, offset min(max(16, size/16), 256)).
 func (s *Server) randomAddress() (string, error) {
-	prefix, err := netip.ParsePrefix(firstOf(s.options.serviceCIDR))
+	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	if err != nil || !prefix.Addr().Is4() {
 		return "", apierrors.NewInternalError(fmt.Errorf("the service IP range %q is no IPv4 range", s.options.serviceCIDR))
 	}
@@ -219,33 +219,33 @@ func addressAt(prefix netip.Prefix, n int64) string {
 	return netip.AddrFrom4([4]byte{byte(v >> 24), byte(v >> 16), byte(v >> 8), byte(v)}).String()
 }
 
-func firstOf(list string) string {
+func firstListItem(list string) string {
 	first, _, _ := strings.Cut(list, ",")
 	return first
 }
 
 // allocateNodePorts assigns a random node port to each Service port that needs one and has none. The ports in existing
 // stay valid even if the range has changed since they were allocated.
-func (q *request) allocateNodePorts(svc *corev1.Service, had ...int32) error {
+func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) error {
 	if svc.Spec.Type != corev1.ServiceTypeNodePort && svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		return nil
 	}
-	low, high, err := portRange(q.server.options.nodePortRange)
+	low, high, err := parsePortRange(q.server.options.nodePortRange)
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	used := q.server.nodePorts(svc.Namespace, svc.Name)
+	used := q.server.usedNodePorts(svc.Namespace, svc.Name)
 	for i := range svc.Spec.Ports {
 		port := &svc.Spec.Ports[i]
 		switch at := field.NewPath("spec", "ports").Index(i).Child("nodePort"); {
 		case port.NodePort == 0:
-		case slices.Contains(had, port.NodePort):
+		case slices.Contains(existing, port.NodePort):
 			continue
 		case port.NodePort < low || port.NodePort > high:
-			return q.refuseField(svc, at, port.NodePort,
+			return q.invalidServiceField(svc, at, port.NodePort,
 				fmt.Sprintf("provided port is not in the valid range. The range of valid ports is %d-%d", low, high))
 		case used[port.NodePort]:
-			return q.refuseField(svc, at, port.NodePort, "provided port is already allocated")
+			return q.invalidServiceField(svc, at, port.NodePort, "provided port is already allocated")
 		default:
 			continue
 		}
@@ -264,13 +264,13 @@ func (q *request) allocateNodePorts(svc *corev1.Service, had ...int32) error {
 }
 
 // usedNodePorts returns the node ports of all other Services in the watch cache.
-func (s *Server) nodePorts(namespace, name string) map[int32]bool {
+func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 	used := map[int32]bool{}
 	c := s.registryOf(api.Services).cache
 	if c == nil {
 		return used
 	}
-	c.inOrder().Scan(func(key string) bool {
+	c.orderedKeys().Scan(func(key string) bool {
 		svc := c.object(c.get(key)).(*corev1.Service)
 		if svc.Namespace != namespace || svc.Name != name {
 			for i := range svc.Spec.Ports {
@@ -283,7 +283,7 @@ func (s *Server) nodePorts(namespace, name string) map[int32]bool {
 	return used
 }
 
-func portRange(text string) (low, high int32, err error) {
+func parsePortRange(text string) (low, high int32, err error) {
 	from, to, ok := strings.Cut(text, "-")
 	a, err1 := strconv.ParseInt(from, 10, 32)
 	b, err2 := strconv.ParseInt(to, 10, 32)
@@ -295,7 +295,7 @@ func portRange(text string) (low, high int32, err error) {
 
 // updateAllocations carries a Service's IPs and node ports over to its update, and allocates whatever its new type
 // needs.
-func (q *request) keepAllocated(p *sim.Proc, next, old *corev1.Service) error {
+func (q *request) updateAllocations(p *sim.Proc, next, old *corev1.Service) error {
 	if next.Spec.Type == corev1.ServiceTypeExternalName {
 		return nil
 	}
@@ -334,7 +334,7 @@ func (q *request) keepAllocated(p *sim.Proc, next, old *corev1.Service) error {
 }
 
 // afterDelete releases the cluster IP of a deleted Service.
-func (q *request) deleted(obj api.Object) {
+func (q *request) afterDelete(obj api.Object) {
 	if svc, ok := obj.(*corev1.Service); ok && svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone {
 		q.server.releaseAddress(svc.Spec.ClusterIP)
 	}

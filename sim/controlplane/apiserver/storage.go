@@ -34,15 +34,15 @@ type etcdClient interface {
 }
 
 // timeLeft returns the time remaining until the request's deadline.
-func (q *request) within() time.Duration {
+func (q *request) timeLeft() time.Duration {
 	return max(q.deadline.Sub(q.server.kernel.Now()), time.Nanosecond)
 }
 
 // read performs a linearizable read of one key. It returns nil if the key does not exist.
 func (q *request) read(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
-	resp, err := q.client.Range(p, &raft.RangeRequest{Key: key}, q.within())
+	resp, err := q.client.Range(p, &raft.RangeRequest{Key: key}, q.timeLeft())
 	if err != nil {
-		return nil, q.etcdFailed(err)
+		return nil, q.etcdError(err)
 	}
 	p.Because(q.cause)
 	if len(resp.Kvs) == 0 {
@@ -52,16 +52,16 @@ func (q *request) read(p *sim.Proc, key []byte) (*raft.KeyValue, error) {
 }
 
 // keyWrite describes a put or delete of one etcd key.
-type write struct {
-	name     string // the etcd key as a string
-	key      []byte // the etcd key as bytes
-	value    []byte // nil for a delete
-	revision int64  // the modification revision that the key must have
-	lease    int64
-	unstored int64  // estimated size in bytes of the managedFields that are not stored
-	reason   string // trace reason, such as Created, Updated, Patched or Deleted
-	level    sim.Level
-	names    *names
+type keyWrite struct {
+	name              string // the etcd key as a string
+	key               []byte // the etcd key as bytes
+	value             []byte // nil for a delete
+	revision          int64  // the modification revision that the key must have
+	lease             int64
+	managedFieldsSize int64  // estimated size in bytes of the managedFields that are not stored
+	reason            string // trace reason, such as Created, Updated, Patched or Deleted
+	level             sim.Level
+	names             *objectNames
 }
 
 // writeTxn holds all parts of a single-key transaction in one allocation.
@@ -74,10 +74,10 @@ type writeTxn struct {
 	get     raft.RangeRequest
 }
 
-func (t *writeTxn) fill(w *write) *raft.TxnRequest {
+func (t *writeTxn) fill(w *keyWrite) *raft.TxnRequest {
 	t.compare[0] = raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: w.key, Number: w.revision}
 	if w.value != nil {
-		t.put = raft.PutRequest{Key: w.key, Value: w.value, Lease: w.lease, Unstored: w.unstored}
+		t.put = raft.PutRequest{Key: w.key, Value: w.value, Lease: w.lease, Unstored: w.managedFieldsSize}
 		t.success[0].Put = &t.put
 	} else {
 		t.success[0].DeleteRange = &raft.DeleteRangeRequest{Key: w.key}
@@ -90,21 +90,21 @@ func (t *writeTxn) fill(w *write) *raft.TxnRequest {
 
 // commit puts or deletes a key if it is still at w.revision, where 0 means that it must not exist. If the key has
 // changed, ok is false and current is its new state, or nil if it is gone.
-func (q *request) commit(p *sim.Proc, w *write) (revision int64, current *raft.KeyValue, ok bool, err error) {
-	family := q.server.family
-	in := family.spare.Take()
-	in.write, in.by = *w, q
-	family.begin(in)
-	resp, err := q.client.Txn(p, in.txn.fill(w), q.within())
+func (q *request) commit(p *sim.Proc, w *keyWrite) (revision int64, current *raft.KeyValue, ok bool, err error) {
+	family := q.server.shared
+	in := family.writeFreeList.Get()
+	in.keyWrite, in.request = *w, q
+	family.addPending(in)
+	resp, err := q.client.Txn(p, in.txn.fill(w), q.timeLeft())
 	if err != nil {
-		return 0, nil, false, q.etcdFailed(err) // the write stays pending because etcd may still commit it
+		return 0, nil, false, q.etcdError(err) // the write stays pending because etcd may still commit it
 	}
-	defer family.spare.Give(in)
+	defer family.writeFreeList.Put(in)
 	if resp.Succeeded {
-		p.Because(family.wrote(in, resp.Header.Revision))
+		p.Because(family.recordWrite(in, resp.Header.Revision))
 		return resp.Header.Revision, nil, true, nil
 	}
-	family.end(in)
+	family.removePending(in)
 	p.Because(q.cause)
 	if kvs := resp.Responses[0].Range.Kvs; len(kvs) > 0 {
 		current = kvs[0]
@@ -113,8 +113,8 @@ func (q *request) commit(p *sim.Proc, w *write) (revision int64, current *raft.K
 }
 
 // traceEvent returns the trace event to emit once the write has committed.
-func (q *request) traceEvent(w *write) sim.Event {
-	e := sim.Event{Level: w.level, Reason: w.reason, Object: w.names.event, Component: q.component(), Cause: q.cause,
+func (q *request) traceEvent(w *keyWrite) sim.Event {
+	e := sim.Event{Level: w.level, Reason: w.reason, Object: w.names.traceName, Component: q.component(), Cause: q.cause,
 		Machine: cmp.Or(q.Machine, q.server.machineName)}
 	e.Name = q.Subresource
 	if w.level != sim.Routine {
@@ -141,7 +141,7 @@ func subresourceNote(subresource string) string {
 
 // current returns the stored version of the request's object, or nil if there is none. It prefers the watch cache,
 // whose staleness the transaction will detect, and falls back to etcd.
-func (q *request) current(p *sim.Proc) (v *version, cached bool, err error) {
+func (q *request) current(p *sim.Proc) (v *objectVersion, cached bool, err error) {
 	if q.cache != nil && q.cache.ready {
 		if v := q.cache.find(q.Namespace, q.Name); v != nil {
 			return v, true, nil
@@ -151,13 +151,13 @@ func (q *request) current(p *sim.Proc) (v *version, cached bool, err error) {
 	if err != nil || kv == nil {
 		return nil, false, err
 	}
-	return &version{kv: kv}, false, nil
+	return &objectVersion{kv: kv}, false, nil
 }
 
 // key returns the etcd key of the request's object.
 func (q *request) key() []byte { return q.Resource.AppendKey(nil, q.Namespace, q.Name) }
 
-func (q *request) objectOf(v *version) api.Object {
+func (q *request) objectOf(v *objectVersion) api.Object {
 	if v.object == nil {
 		v.object = q.server.decode(q.Resource, v.kv)
 	}
@@ -166,18 +166,18 @@ func (q *request) objectOf(v *version) api.Object {
 
 // create stores a new object and returns it as stored. It returns an AlreadyExists error if the key is taken.
 func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, error) {
-	value, err := api.EncodeInto(q.server.family.room(), obj)
+	value, err := api.EncodeInto(q.server.shared.getBuffer(), obj)
 	if err != nil {
 		return nil, apierrors.NewInternalError(err)
 	}
 	namespace, name := obj.GetNamespace(), obj.GetName()
-	w := write{name: q.Resource.Key(namespace, name), value: value, lease: lease, reason: "Created",
-		unstored: q.managedSize(obj, value)}
+	w := keyWrite{name: q.Resource.Key(namespace, name), value: value, lease: lease, reason: "Created",
+		managedFieldsSize: q.managedSize(obj, value)}
 	w.key, w.names = []byte(w.name), namesOf(q.Resource, w.name)
 	if q.DryRun {
 		return obj, nil
 	}
-	w.level = q.levelOf(obj, nil)
+	w.level = q.traceLevel(obj, nil)
 	revision, current, ok, err := q.commit(p, &w)
 	if err != nil {
 		return nil, err
@@ -190,25 +190,25 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 		return nil, exists
 	}
 	if q.Resource == api.Events { // skip decoding: Events are the most common creates, and their writers ignore the result
-		q.server.family.freed(value)
+		q.server.shared.putBuffer(value)
 		obj.SetResourceVersion(formatRevision(revision))
 		return obj, nil
 	}
-	return q.written(value, revision, api.Stored{}), nil
+	return q.decodeWritten(value, revision, api.Stored{}), nil
 }
 
 // decodeWritten returns the object for a value that was just stored. The caller must not use value afterward.
-func (q *request) written(value []byte, revision int64, before api.Stored) api.Object {
-	family := q.server.family
-	if obj := family.codec.Known(value, revision); obj != nil { // a watch event that overtook the response has already decoded it
-		family.freed(value)
+func (q *request) decodeWritten(value []byte, revision int64, before api.Stored) api.Object {
+	family := q.server.shared
+	if obj := family.codec.Cached(value, revision); obj != nil { // a watch event that overtook the response has already decoded it
+		family.putBuffer(value)
 		return obj
 	}
 	return q.server.decodeAfter(q.Resource, value, revision, before)
 }
 
 // updateAction is the result of the callback passed to guaranteedUpdate.
-type change struct {
+type updateAction struct {
 	object api.Object // the new state; with remove, the object to return, or nil for the last state
 	remove bool       // delete the key from etcd
 	keep   bool       // write nothing and return the existing object
@@ -219,7 +219,7 @@ type change struct {
 // not modify its argument. If fn rejects a cached object that turns out to be stale, it is called again with etcd's
 // version. The result is the stored object or, after a deletion, its last state, including an update that removed its
 // last finalizer.
-func (q *request) update(p *sim.Proc, reason string, fn func(existing api.Object) (change, error)) (api.Object, error) {
+func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing api.Object) (updateAction, error)) (api.Object, error) {
 	v, cached, err := q.current(p)
 	for {
 		if err != nil {
@@ -244,14 +244,14 @@ func (q *request) update(p *sim.Proc, reason string, fn func(existing api.Object
 			}
 			continue
 		}
-		result, current, done, err := q.apply(p, reason, v, next)
+		result, current, done, err := q.tryWrite(p, reason, v, next)
 		if err != nil || done {
 			return result, err
 		}
 		if current == nil {
 			return nil, q.notFound()
 		}
-		v, cached = &version{kv: current}, false
+		v, cached = &objectVersion{kv: current}, false
 	}
 }
 
@@ -259,7 +259,7 @@ var errUnchanged = errors.New("unchanged")
 
 // reread checks whether the cached version v is current after fn rejected it with refusal or, if refusal is nil, chose
 // to keep it. If v is stale, it returns the newer version. Otherwise it returns refusal, or errUnchanged.
-func (q *request) reread(p *sim.Proc, v *version, refusal error) (*version, bool, error) {
+func (q *request) reread(p *sim.Proc, v *objectVersion, refusal error) (*objectVersion, bool, error) {
 	kv, err := q.read(p, q.key())
 	switch {
 	case err != nil:
@@ -267,7 +267,7 @@ func (q *request) reread(p *sim.Proc, v *version, refusal error) (*version, bool
 	case kv == nil:
 		return nil, false, q.notFound()
 	case kv.ModRevision != v.kv.ModRevision:
-		return &version{kv: kv}, false, nil
+		return &objectVersion{kv: kv}, false, nil
 	case refusal != nil:
 		return nil, false, refusal
 	}
@@ -276,28 +276,28 @@ func (q *request) reread(p *sim.Proc, v *version, refusal error) (*version, bool
 
 // tryWrite attempts to write the result of fn for version v. done is false if the key has changed, in which case
 // current is its new state.
-func (q *request) apply(p *sim.Proc, reason string, v *version,
-	next change) (result api.Object, current *raft.KeyValue, done bool, err error) {
+func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
+	next updateAction) (result api.Object, current *raft.KeyValue, done bool, err error) {
 	existing := q.objectOf(v)
 	before := api.Stored{Object: existing}
-	w := write{name: v.kv.Name(), key: v.kv.Key, revision: v.kv.ModRevision, lease: next.lease, reason: reason,
+	w := keyWrite{name: v.kv.Name(), key: v.kv.Key, revision: v.kv.ModRevision, lease: next.lease, reason: reason,
 		names: v.namesIn(q.Resource)}
 	if !next.remove {
 		before.Value = v.kv.Value // read the value now, since v may be outdated after the write
-		value, err := api.EncodeInto(q.server.family.room(), next.object)
+		value, err := api.EncodeInto(q.server.shared.getBuffer(), next.object)
 		if err != nil {
 			return nil, nil, true, apierrors.NewInternalError(err)
 		}
 		if bytes.Equal(value, before.Value) && next.lease == v.kv.Lease {
-			q.server.family.freed(value)
+			q.server.shared.putBuffer(value)
 			return existing, nil, true, nil // no-op update: skip the write
 		}
 		w.value = value
-		w.unstored = v.kv.Unstored() // a value of the same length is assumed to have the same fields
+		w.managedFieldsSize = v.kv.Unstored() // a value of the same length is assumed to have the same fields
 		if len(value) != len(before.Value) {
-			w.unstored = q.managedSize(next.object, value)
+			w.managedFieldsSize = q.managedSize(next.object, value)
 		}
-		w.level = q.levelOf(next.object, existing)
+		w.level = q.traceLevel(next.object, existing)
 	} else {
 		w.reason = "Deleted"
 		if next.object == nil {
@@ -312,10 +312,10 @@ func (q *request) apply(p *sim.Proc, reason string, v *version,
 		return nil, current, err != nil, err
 	}
 	if next.remove {
-		q.server.family.owners.Forget(existing)
+		q.server.shared.owners.Forget(existing)
 		return next.object, nil, true, nil
 	}
-	return q.written(w.value, revision, before), nil, true, nil
+	return q.decodeWritten(w.value, revision, before), nil, true, nil
 }
 
 // managedSize estimates the size of the managedFields that ksim omits from the stored value.
@@ -323,17 +323,17 @@ func (q *request) managedSize(obj api.Object, value []byte) int64 {
 	if q.server.release.Minor < managedSince {
 		return 0
 	}
-	return int64(q.server.family.managed.Of(obj, value, q.manager()))
+	return int64(q.server.shared.managedSizes.Estimate(obj, value, q.fieldManagerName()))
 }
 
 func (q *request) notFound() error { return apierrors.NewNotFound(q.Resource.GroupResource(), q.Name) }
 
 // etcdError converts an etcd failure into an API error: 504 if the request's deadline has passed, and otherwise 500
 // with etcd's message (apiserver pkg/storage/etcd3/errors.go, pkg/endpoints/handlers/responsewriters/status.go).
-func (q *request) etcdFailed(err error) error {
-	q.failedBy = q.server.kernel.Cause()
+func (q *request) etcdError(err error) error {
+	q.failureCause = q.server.kernel.Cause()
 	if raft.CodeOf(err) == raft.DeadlineExceeded || errors.Is(err, sim.ErrTimeout) {
-		return q.timedOut()
+		return q.timeoutError()
 	}
 	return asStatus(err)
 }
@@ -341,9 +341,9 @@ func (q *request) etcdFailed(err error) error {
 // timeoutError returns the error for a request that reached its deadline. Writes are timed out by their handler
 // (finisher.go). Reads are timed out by the timeout filter, whose body is not a Status, so the message is the one that
 // client-go generates for a 504.
-func (q *request) timedOut() error {
-	if q.failedBy == 0 {
-		q.failedBy = q.server.process.Hindered(q.deadline.Add(-q.server.options.requestTimeout))
+func (q *request) timeoutError() error {
+	if q.failureCause == 0 {
+		q.failureCause = q.server.process.BlockedCause(q.deadline.Add(-q.server.options.requestTimeout))
 	}
 	if q.mutating {
 		return apierrors.NewTimeoutError("request did not complete within requested timeout - context deadline exceeded", 0)
@@ -358,7 +358,7 @@ func (s *Server) decode(r *api.Resource, kv *raft.KeyValue) api.Object {
 
 // decodeAfter is like decode, but shares unchanged fields with the object's previous version.
 func (s *Server) decodeAfter(r *api.Resource, value []byte, revision int64, before api.Stored) api.Object {
-	obj, err := s.family.codec.DecodeAfter(r, value, revision, before)
+	obj, err := s.shared.codec.DecodeAfter(r, value, revision, before)
 	if err != nil {
 		sim.Assert(false, "the value of %s at revision %d cannot be decoded: %v", r, revision, err)
 	}

@@ -30,7 +30,7 @@ const (
 	maxTokenSeconds     = 1 << 32
 	signatureSize       = 256 // in bytes, matching kubeadm's RSA keys
 	// caCertPath is the file whose hash serves as the signing key ID, so that each cluster has a different one.
-	certificates = "/etc/kubernetes/pki/ca.crt"
+	caCertPath = "/etc/kubernetes/pki/ca.crt"
 	// tokenIDSince and tokenNodeSince are the first minor releases whose tokens include an ID and their pod's node
 	// (pkg/features, beta).
 	tokenIDSince, tokenNodeSince = 30, 30
@@ -97,7 +97,7 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	if err := q.bindToken(p, &claims.Kubernetes, answer.Spec.BoundObjectRef); err != nil {
 		return nil, err
 	}
-	answer.Status = authenticationv1.TokenRequestStatus{Token: q.sign(claims),
+	answer.Status = authenticationv1.TokenRequestStatus{Token: q.signToken(claims),
 		ExpirationTimestamp: metav1.NewTime(now.Add(time.Duration(seconds) * time.Second).Truncate(time.Second))}
 	return &api.Response{Status: 201, Object: answer}, nil
 }
@@ -166,7 +166,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 }
 
 // signToken encodes claims as a JWT with a random signature.
-func (q *request) sign(claims tokenClaims) string {
+func (q *request) signToken(claims tokenClaims) string {
 	random := q.server.scope.Rand("tokens of " + q.server.machineName)
 	if q.server.release.Minor >= tokenIDSince {
 		claims.ID = api.NewUUID(random)
@@ -183,7 +183,7 @@ func (q *request) sign(claims tokenClaims) string {
 
 // tokenHeader returns the encoded JWT header, which identifies the cluster's signing key.
 func (s *Server) tokenHeader() string {
-	data, _ := s.process.ReadFile(certificates) // a missing file yields the hash of empty data
+	data, _ := s.process.ReadFile(caCertPath) // a missing file yields the hash of empty data
 	key := sha256.Sum256(data)
 	text := base64.RawURLEncoding.EncodeToString
 	return text([]byte(`{"alg":"RS256","kid":"` + text(key[:]) + `"}`))

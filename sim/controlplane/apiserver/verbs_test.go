@@ -21,14 +21,14 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *bench) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
+func (b *fixture) patch(r *api.Resource, name, sub string, kind types.PatchType, patch string) (*api.Response, error) {
 	b.t.Helper()
 	return b.request(&api.Request{Verb: api.Patch, Resource: r, Namespace: "default", Name: name, Subresource: sub,
 		Patch: []byte(patch), PatchType: kind})
 }
 
-func TestPatchesOfAllKindsChangeWhatTheyName(t *testing.T) {
-	b := newBench(t).ready()
+func TestAllPatchTypesApply(t *testing.T) {
+	b := newFixture(t).waitReady()
 	pod := newPod("web-1")
 	pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: "d", Image: "redis"})
 	_, err := b.create(pod)
@@ -53,8 +53,8 @@ func TestPatchesOfAllKindsChangeWhatTheyName(t *testing.T) {
 	assert.Equal(t, corev1.PodRunning, resp.Object.(*corev1.Pod).Status.Phase)
 }
 
-func TestCopiesOfAJSONPatchAddUpToThreeMebibytes(t *testing.T) {
-	b := newBench(t).ready()
+func TestOversizedPatchesAreRejected(t *testing.T) {
+	b := newFixture(t).waitReady()
 	_, err := b.create(newPod("web-1"))
 	require.NoError(t, err)
 	doubled := `[{"op":"add","path":"/metadata/annotations","value":{}}`
@@ -70,8 +70,8 @@ func TestCopiesOfAJSONPatchAddUpToThreeMebibytes(t *testing.T) {
 	assert.ErrorContains(t, err, "limit is 3145728")
 }
 
-func TestListsAreMergedByNumbersToo(t *testing.T) {
-	b := newBench(t).ready()
+func TestStrategicMergeSupportsNumericKeys(t *testing.T) {
+	b := newFixture(t).waitReady()
 	_, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
 		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(80)}}}})
 	require.NoError(t, err)
@@ -83,8 +83,8 @@ func TestListsAreMergedByNumbersToo(t *testing.T) {
 	assert.Equal(t, "8080", ports[0].TargetPort.String())
 }
 
-func TestStatusAndSpecificationLeaveEachOtherAlone(t *testing.T) {
-	b := newBench(t).ready()
+func TestSpecAndStatusAreUpdatedSeparately(t *testing.T) {
+	b := newFixture(t).waitReady()
 	_, err := b.create(newDeployment("web", 3))
 	require.NoError(t, err)
 	resp, err := b.patch(api.Deployments, "web", "status", types.MergePatchType,
@@ -111,7 +111,7 @@ func newDeployment(name string, replicas int32) *appsv1.Deployment {
 }
 
 func TestScaleIsReadAndWritten(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	_, err := b.create(newDeployment("web", 3))
 	require.NoError(t, err)
 	r := &api.Request{Verb: api.Get, Resource: api.Deployments, Namespace: "default", Name: "web", Subresource: "scale"}
@@ -132,8 +132,8 @@ func TestScaleIsReadAndWritten(t *testing.T) {
 	assert.Equal(t, int64(3), resp.Object.GetGeneration())
 }
 
-func TestNamespaceTakesNothingNewWhileItEnds(t *testing.T) {
-	b := newBench(t).ready()
+func TestTerminatingNamespaceRejectsCreates(t *testing.T) {
+	b := newFixture(t).waitReady()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}
 	_, err := b.create(ns)
 	require.NoError(t, err)
@@ -164,8 +164,8 @@ func TestNamespaceTakesNothingNewWhileItEnds(t *testing.T) {
 
 // An update that removes a terminating object's last finalizer deletes the object but returns it as updated, so that
 // kubectl prints "patched" rather than "no change".
-func TestUpdateThatTakesTheLastFinalizerReturnsWhatItMade(t *testing.T) {
-	b := newBench(t).ready()
+func TestRemovingLastFinalizerReturnsUpdatedObject(t *testing.T) {
+	b := newFixture(t).waitReady()
 	held := newConfigMap("held")
 	held.Finalizers = []string{"example.com/hold"}
 	_, err := b.create(held)
@@ -183,8 +183,8 @@ func TestUpdateThatTakesTheLastFinalizerReturnsWhatItMade(t *testing.T) {
 	assert.True(t, apierrors.IsNotFound(err), "%v", err)
 }
 
-func TestServicesGetAddressesOfTheirOwn(t *testing.T) {
-	b := newBench(t).ready()
+func TestServicesGetUniqueClusterIPs(t *testing.T) {
+	b := newFixture(t).waitReady()
 	seen := map[string]bool{}
 	for _, name := range []string{"a", "b", "c"} {
 		resp, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
@@ -203,12 +203,12 @@ func TestServicesGetAddressesOfTheirOwn(t *testing.T) {
 	assert.Equal(t, taken-1, b.countKeys(api.IPAddresses.Prefix))
 }
 
-func (b *bench) countKeys(prefix string) int {
+func (b *fixture) countKeys(prefix string) int {
 	return len(b.etcd.inRange([]byte(prefix), prefixEnd(prefix)))
 }
 
 func TestEventsAreStoredForAnHour(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	_, err := b.create(&corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "web-1.1", Namespace: "default"},
 		InvolvedObject: corev1.ObjectReference{Kind: "Pod", Name: "web-1", Namespace: "default"}, Reason: "Killing",
 		Type: "Normal"})
@@ -216,8 +216,8 @@ func TestEventsAreStoredForAnHour(t *testing.T) {
 	assert.NotZero(t, b.etcd.keys["/registry/events/default/web-1.1"].Lease)
 }
 
-func TestCompactionForgetsWhatIsOlderThanAnInterval(t *testing.T) {
-	b := newBench(t).ready()
+func TestCompactionLagsByOneInterval(t *testing.T) {
+	b := newFixture(t).waitReady()
 	b.run(5*time.Minute + time.Second)
 	assert.Zero(t, b.etcd.compact, "the first time nothing is known of five minutes ago")
 	at := b.etcd.revision
@@ -226,7 +226,7 @@ func TestCompactionForgetsWhatIsOlderThanAnInterval(t *testing.T) {
 }
 
 // createPDB creates a PodDisruptionBudget for app=web with the given status.
-func (b *bench) budget(name string, allowed, healthy, desired int32) {
+func (b *fixture) createPDB(name string, allowed, healthy, desired int32) {
 	b.t.Helper()
 	resp, err := b.create(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"},
 		Spec: policyv1.PodDisruptionBudgetSpec{MinAvailable: ptr.To(intstr.FromInt32(desired)),
@@ -241,7 +241,7 @@ func (b *bench) budget(name string, allowed, healthy, desired int32) {
 }
 
 // createRunningPod creates a bound, running pod with the label app=web.
-func (b *bench) runningPod(name, ready string) {
+func (b *fixture) createRunningPod(name, ready string) {
 	b.t.Helper()
 	pod := newPod(name)
 	pod.Labels = map[string]string{"app": "web"}
@@ -253,18 +253,18 @@ func (b *bench) runningPod(name, ready string) {
 	require.NoError(b.t, err)
 }
 
-func (b *bench) evict(name string) error {
+func (b *fixture) evict(name string) error {
 	b.t.Helper()
-	_, err := b.raw(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
+	_, err := b.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
 		Name: name, Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default"}}})
 	return err
 }
 
-func TestEvictionTakesFromTheBudgetAndIsThenRefused(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "True")
-	b.runningPod("web-2", "True")
-	b.budget("web", 1, 4, 3)
+func TestEvictionConsumesPDBUntilRefused(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "True")
+	b.createRunningPod("web-2", "True")
+	b.createPDB("web", 1, 4, 3)
 	require.NoError(t, b.evict("web-1"))
 	resp, err := b.get(api.Pods, "web-1")
 	require.NoError(t, err)
@@ -278,16 +278,16 @@ func TestEvictionTakesFromTheBudgetAndIsThenRefused(t *testing.T) {
 		"or the controller would count on it until it sees the deletion")
 	err = b.evict("web-2")
 	require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
-	assert.EqualError(t, err, evictionRefused)
+	assert.EqualError(t, err, evictionRefusedMessage)
 	_, retry := apierrors.SuggestsClientDelay(err)
 	assert.False(t, retry)
 }
 
 func TestEvictionWithADryRunInItsBodyChangesNothing(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "True")
-	b.budget("web", 1, 4, 3)
-	_, err := b.raw(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "True")
+	b.createPDB("web", 1, 4, 3)
+	_, err := b.rawRequest(&api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "eviction", Namespace: "default",
 		Name: "web-1", Object: &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "web-1"},
 			DeleteOptions: &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}}})
 	require.NoError(t, err)
@@ -299,41 +299,41 @@ func TestEvictionWithADryRunInItsBodyChangesNothing(t *testing.T) {
 	assert.Empty(t, resp.Object.(*policyv1.PodDisruptionBudget).Status.DisruptedPods)
 }
 
-func TestEvictionSaysWhyTheBudgetRefuses(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "True")
-	b.budget("web", 0, 4, 4)
+func TestEvictionErrorExplainsPDBRefusal(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "True")
+	b.createPDB("web", 0, 4, 4)
 	err := b.evict("web-1")
 	require.Error(t, err)
 	cause := err.(*apierrors.StatusError).ErrStatus.Details.Causes[0]
 	assert.Equal(t, "The disruption budget web needs 4 healthy pods and has 4 currently", cause.Message)
-	b.budget("web2", 1, 4, 1)
+	b.createPDB("web2", 1, 4, 1)
 	assert.EqualError(t, b.evict("web-1"),
 		"This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.")
 }
 
-func TestEvictionOfAnUnreadyPodIsFreeWhileTheBudgetHolds(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "False")
-	b.budget("web", 0, 3, 3)
+func TestUnreadyPodIsEvictedWhilePDBIsSatisfied(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "False")
+	b.createPDB("web", 0, 3, 3)
 	require.NoError(t, b.evict("web-1"))
 }
 
 // An unready pod may be about to become ready, so it cannot be evicted while the PDB has fewer healthy pods than it
 // requires.
-func TestEvictionOfAnUnreadyPodIsRefusedWhileTheBudgetIsBroken(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "False")
-	b.budget("web", 0, 2, 3)
+func TestUnreadyPodIsNotEvictedWhilePDBIsViolated(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "False")
+	b.createPDB("web", 0, 2, 3)
 	assert.True(t, apierrors.IsTooManyRequests(b.evict("web-1")))
 }
 
 // After a PDB's spec changes, its status is stale. No pod can be evicted until the disruption controller has updated
 // it.
-func TestEvictionWaitsUntilAChangedBudgetWasCounted(t *testing.T) {
-	b := newBench(t).ready()
-	b.runningPod("web-1", "True")
-	b.budget("web", 1, 4, 3)
+func TestEvictionWaitsForUpdatedPDBStatus(t *testing.T) {
+	b := newFixture(t).waitReady()
+	b.createRunningPod("web-1", "True")
+	b.createPDB("web", 1, 4, 3)
 	_, err := b.patch(api.PodDisruptionBudgets, "web", "", types.MergePatchType, `{"spec":{"minAvailable":4}}`)
 	require.NoError(t, err)
 	err = b.evict("web-1")
@@ -343,20 +343,20 @@ func TestEvictionWaitsUntilAChangedBudgetWasCounted(t *testing.T) {
 }
 
 // Up to v1.19, evicting an unready pod also consumed the PDB. Since v1.20, it does not.
-func TestOldReleasesAskTheBudgetForEveryPod(t *testing.T) {
+func TestOldReleasesCheckPDBForUnreadyPods(t *testing.T) {
 	for minor, refused := range map[int]bool{12: true, 19: true, 20: false} { // any order: each release has its own server
-		b := newBenchOf(t, minor).ready()
-		b.runningPod("web-1", "False")
-		b.budget("web", 0, 3, 3)
+		b := newFixtureForRelease(t, minor).waitReady()
+		b.createRunningPod("web-1", "False")
+		b.createPDB("web", 0, 3, 3)
 		assert.Equal(t, refused, apierrors.IsTooManyRequests(b.evict("web-1")), "v1.%d", minor)
 	}
 }
 
 // Since v1.33, pods have a generation, which spec changes and being marked for deletion both increment.
-func TestPodsCountTheirGenerations(t *testing.T) {
+func TestPodGenerationIncrements(t *testing.T) {
 	for minor, want := range map[int][3]int64{32: {0, 0, 0}, 36: {1, 2, 3}} { // any order: each release has its own server
-		b := newBenchOf(t, minor).ready()
-		b.boundPod("web-1", "worker-1")
+		b := newFixtureForRelease(t, minor).waitReady()
+		b.createBoundPod("web-1", "worker-1")
 		resp, err := b.get(api.Pods, "web-1")
 		require.NoError(t, err)
 		assert.Equal(t, want[0], resp.Object.GetGeneration())
@@ -373,8 +373,8 @@ func TestPodsCountTheirGenerations(t *testing.T) {
 // A second delete can shorten the grace period. If the shorter period has already expired, the deletionTimestamp
 // becomes the current time and the deletion stays graceful.
 func TestShorterGraceNeverEndsInThePast(t *testing.T) {
-	b := newBench(t).ready()
-	b.boundPod("web-1", "worker-1")
+	b := newFixture(t).waitReady()
+	b.createBoundPod("web-1", "worker-1")
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](600)))
 	b.run(10 * time.Second)
 	require.NoError(t, b.deletePod("web-1", ptr.To[int64](60)))

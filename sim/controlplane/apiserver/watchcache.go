@@ -26,7 +26,7 @@ const (
 	// (cacher/progress/watch_progress.go).
 	progressPeriod = 100 * time.Millisecond
 	// eventFreshDuration is how long events should stay in the history window (cacher.go DefaultEventFreshDuration).
-	eventFresh = 75 * time.Second
+	eventFreshDuration = 75 * time.Second
 	// windowMin and windowMax bound the number of events in the history window (watch_cache.go).
 	windowMin, windowMax = 100, 100 * 1024
 	// internalErrorRetry is how long a failing etcd watch is retried before the cache reinitializes (cacher.go
@@ -47,39 +47,39 @@ type watchCache struct {
 	resource *api.Resource
 	client   etcdClient
 
-	ready       bool
-	notReadyAt  sim.Time // when the cache last became unready
-	revision    int64    // the cache is complete up to this revision
-	listed      int64    // revision of the last full list
-	dropped     bool     // events have been evicted from the window since the last list
-	objects     map[string]*entry
-	entries     []entry // preallocated entries for new keys
-	order       keyOrder
-	byNode      map[string]map[string]*entry // pods indexed by spec.nodeName
-	touched     map[string]int64             // revision of the latest pod event for each node
-	window      []cacheEvent                 // ring buffer of recent events
-	start, size int
+	ready         bool
+	notReadyAt    sim.Time // when the cache last became unready
+	revision      int64    // the cache is complete up to this revision
+	listRevision  int64    // revision of the last full list
+	dropped       bool     // events have been evicted from the window since the last list
+	objects       map[string]*cacheEntry
+	freeEntries   []cacheEntry // preallocated entries for new keys
+	order         keyOrder
+	byNode        map[string]map[string]*cacheEntry // pods indexed by spec.nodeName
+	nodeRevisions map[string]int64                  // revision of the latest pod event for each node
+	window        []cacheEvent                      // ring buffer of recent events
+	start, size   int
 
 	firstError   sim.Time // start of the current run of etcd watch errors
 	lastError    sim.Time
 	failing      bool
-	waiters      []*freshWaiter
+	waiters      []*revisionWaiter
 	progress     sim.Timer
 	readyWaiters []func()
 	watchers     watcherSet
 }
 
-type freshWaiter struct {
+type revisionWaiter struct {
 	revision int64
 	timer    sim.Timer
 	done     func(error)
 }
 
 func newWatchCache(s *Server, r *api.Resource, client etcdClient) *watchCache {
-	c := &watchCache{server: s, resource: r, client: client, objects: map[string]*entry{}, notReadyAt: s.kernel.Now(),
-		touched: map[string]int64{}}
+	c := &watchCache{server: s, resource: r, client: client, objects: map[string]*cacheEntry{}, notReadyAt: s.kernel.Now(),
+		nodeRevisions: map[string]int64{}}
 	if r == api.Pods {
-		c.byNode = map[string]map[string]*entry{}
+		c.byNode = map[string]map[string]*cacheEntry{}
 	}
 	c.watchers.init(c)
 	return c
@@ -107,26 +107,26 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 	for _, e := range c.objects { // any order: each entry is released independently
 		e.release()
 	}
-	c.objects = make(map[string]*entry, len(kvs))
+	c.objects = make(map[string]*cacheEntry, len(kvs))
 	c.order = keyOrder{}
-	c.touched = map[string]int64{}
+	c.nodeRevisions = map[string]int64{}
 	if c.byNode != nil {
-		c.byNode = map[string]map[string]*entry{}
+		c.byNode = map[string]map[string]*cacheEntry{}
 	}
 	for _, kv := range kvs {
 		key := kv.Name()
 		e := c.newEntry()
-		v := c.server.family.recents.version(c.resource, kv, nil)
-		e.hold(v)
+		v := c.server.shared.recentRevisions.version(c.resource, kv, nil)
+		e.set(v)
 		c.objects[key] = e
 		c.order.sorted.Insert(key)
-		c.index(e, nil, v)
+		c.indexByNode(e, nil, v)
 	}
 	clear(c.window)
 	c.start = 0
 	c.size = 0
 	c.dropped = false
-	c.listed, c.revision = revision, revision
+	c.listRevision, c.revision = revision, revision
 	c.failing = false
 	c.setReady()
 }
@@ -138,8 +138,8 @@ func (c *watchCache) setReady() {
 	for _, fn := range waiting {
 		fn()
 	}
-	c.server.cacheReady()
-	c.wakeFresh()
+	c.server.onCacheReady()
+	c.notifyWaiters()
 }
 
 // onReady calls fn once the cache is ready, immediately if it already is.
@@ -163,13 +163,13 @@ func (c *watchCache) onResponse(resp *raft.WatchResponse) {
 		c.watchFailed(resp)
 	case len(resp.Events) > 0:
 		for i := range resp.Events {
-			c.process(&resp.Events[i])
+			c.processEvent(&resp.Events[i])
 		}
-		c.wakeFresh()
+		c.notifyWaiters()
 	case resp.IsProgressNotify():
 		if resp.Header.Revision > c.revision {
 			c.revision = resp.Header.Revision
-			c.wakeFresh()
+			c.notifyWaiters()
 		}
 	}
 }
@@ -200,8 +200,8 @@ func (c *watchCache) restart() {
 }
 
 // processEvent applies one etcd watch event to the cache.
-func (c *watchCache) process(e *raft.Event) {
-	family, key := c.server.family, e.Kv.Name()
+func (c *watchCache) processEvent(e *raft.Event) {
+	family, key := c.server.shared, e.Kv.Name()
 	place := c.objects[key]
 	ev := cacheEvent{revision: e.Kv.ModRevision, at: c.server.kernel.Now()}
 	var from int64
@@ -211,19 +211,19 @@ func (c *watchCache) process(e *raft.Event) {
 	}
 	c.revision = max(c.revision, ev.revision)
 	if e.Type == raft.EventDelete {
-		ev.cause, _ = family.saw(key, nil, from, ev.revision)
+		ev.cause, _ = family.observeChange(key, nil, from, ev.revision)
 		if place == nil {
 			return
 		}
 		delete(c.objects, key)
 		c.order.sorted.Delete(key)
 	} else {
-		var known *names
-		ev.cause, known = family.saw(key, e.Kv.Value, from, ev.revision)
+		var known *objectNames
+		ev.cause, known = family.observeChange(key, e.Kv.Value, from, ev.revision)
 		if ev.previous != nil {
 			known = ev.previous.names
 		}
-		ev.current = family.recents.version(c.resource, e.Kv, known)
+		ev.current = family.recentRevisions.version(c.resource, e.Kv, known)
 		if place == nil {
 			place = c.newEntry()
 			c.objects[key] = place
@@ -233,37 +233,37 @@ func (c *watchCache) process(e *raft.Event) {
 			c.objectAfter(ev.current, ev.previous) // decode eagerly: whoever read the previous version will read this one too
 		}
 	}
-	c.index(place, ev.previous, ev.current)
+	c.indexByNode(place, ev.previous, ev.current)
 	c.append(ev)
 	c.watchers.dispatch(&ev)
 	if c == c.server.catalog.definitions {
-		c.server.definitionChanged(&ev)
+		c.server.onCRDChanged(&ev)
 	}
-	place.hold(ev.current)
+	place.set(ev.current)
 }
 
 // keyOrder keeps a cache's keys sorted. New keys are sorted lazily, because most, especially those of Events, are
 // deleted before anyone lists them.
 type keyOrder struct {
-	sorted btree.Set[string]
-	fresh  []string // keys not yet in sorted; may contain deleted keys and duplicates
+	sorted   btree.Set[string]
+	unsorted []string // keys not yet in sorted; may contain deleted keys and duplicates
 }
 
 func (o *keyOrder) insert(key string, c *watchCache) {
-	o.fresh = append(o.fresh, key)
-	if len(o.fresh) > 1<<10+len(c.objects) {
-		c.inOrder()
+	o.unsorted = append(o.unsorted, key)
+	if len(o.unsorted) > 1<<10+len(c.objects) {
+		c.orderedKeys()
 	}
 }
 
 // orderedKeys returns the cache's keys in sorted order.
-func (c *watchCache) inOrder() *btree.Set[string] {
-	for _, key := range c.order.fresh {
+func (c *watchCache) orderedKeys() *btree.Set[string] {
+	for _, key := range c.order.unsorted {
 		if c.objects[key] != nil {
 			c.order.sorted.Insert(key)
 		}
 	}
-	c.order.fresh = nil
+	c.order.unsorted = nil
 	return &c.order.sorted
 }
 
@@ -276,9 +276,9 @@ func (c *watchCache) append(ev cacheEvent) {
 	capacity := len(c.window)
 	if c.size == capacity {
 		switch oldest := &c.window[c.start]; {
-		case ev.at.Sub(oldest.at) < eventFresh && capacity < windowMax:
+		case ev.at.Sub(oldest.at) < eventFreshDuration && capacity < windowMax:
 			c.resize(capacity * 2)
-		case capacity > windowMin && ev.at.Sub(c.window[(c.start+c.size-capacity/4)%capacity].at) > eventFresh:
+		case capacity > windowMin && ev.at.Sub(c.window[(c.start+c.size-capacity/4)%capacity].at) > eventFreshDuration:
 			c.resize(capacity / 2)
 		}
 		capacity = len(c.window)
@@ -308,8 +308,8 @@ func (c *watchCache) resize(capacity int) {
 
 // forEachEventSince calls fn, if it is not nil, for each event after the revision, oldest first. It returns a 410 error
 // if the window does not reach back that far.
-func (c *watchCache) since(revision int64, fn func(*cacheEvent)) error {
-	oldest := c.listed + 1
+func (c *watchCache) forEachEventSince(revision int64, fn func(*cacheEvent)) error {
+	oldest := c.listRevision + 1
 	if c.dropped {
 		oldest = c.window[c.start].revision
 	}
@@ -330,7 +330,7 @@ func (c *watchCache) since(revision int64, fn func(*cacheEvent)) error {
 func (c *watchCache) event(i int) *cacheEvent { return &c.window[(c.start+i)%len(c.window)] }
 
 // notReadyError returns the 429 error for a cache that is initializing or reinitializing (cacher/ready.go, util.go).
-func (c *watchCache) notReady() error {
+func (c *watchCache) notReadyError() error {
 	down := c.server.kernel.Now().Sub(c.notReadyAt)
 	return apierrors.NewTooManyRequests("storage is (re)initializing", retryAfterUnready(down))
 }
@@ -355,10 +355,10 @@ func (c *watchCache) whenFresh(revision int64, force bool, done func(error)) {
 		done(nil)
 		return
 	}
-	w := &freshWaiter{revision: revision, done: done}
+	w := &revisionWaiter{revision: revision, done: done}
 	w.timer = c.server.scope.After(blockTimeout, "fresh", func() {
-		c.forget(w)
-		done(tooLarge(revision, c.revision))
+		c.removeWaiter(w)
+		done(tooLargeRevisionError(revision, c.revision))
 	})
 	c.waiters = append(c.waiters, w)
 	if force && !c.progress.Pending() {
@@ -374,7 +374,7 @@ func (c *watchCache) requestProgress() {
 	c.progress = c.server.scope.After(progressPeriod, "progress", c.requestProgress)
 }
 
-func (c *watchCache) forget(w *freshWaiter) {
+func (c *watchCache) removeWaiter(w *revisionWaiter) {
 	for i, other := range c.waiters {
 		if other == w {
 			c.waiters = append(c.waiters[:i], c.waiters[i+1:]...)
@@ -383,7 +383,7 @@ func (c *watchCache) forget(w *freshWaiter) {
 	}
 }
 
-func (c *watchCache) wakeFresh() {
+func (c *watchCache) notifyWaiters() {
 	if len(c.waiters) == 0 {
 		return
 	}
@@ -404,7 +404,7 @@ func (c *watchCache) wakeFresh() {
 
 // tooLargeRevisionError returns the error for a revision that the cache does not reach in time (apiserver
 // pkg/storage/errors.go).
-func tooLarge(wanted, current int64) error {
+func tooLargeRevisionError(wanted, current int64) error {
 	err := apierrors.NewTimeoutError(fmt.Sprintf("Too large resource version: %d, current: %d", wanted, current), 1)
 	err.ErrStatus.Details.Causes = tooLargeCause()
 	return err

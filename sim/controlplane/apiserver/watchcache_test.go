@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *bench) changeConfigMap(name, value string) int64 {
+func (b *fixture) changeConfigMap(name, value string) int64 {
 	b.t.Helper()
 	cm := newConfigMap(name)
 	cm.Data["a"] = value
@@ -35,16 +35,16 @@ func revisions(events []api.WatchEvent) []int64 {
 }
 
 // withAndWithoutCache runs a test twice: with watch caches, and with reads going directly to etcd.
-func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *bench)) {
+func withAndWithoutCache(t *testing.T, test func(t *testing.T, b *fixture)) {
 	for _, cache := range []string{"true", "false"} {
-		t.Run("cache "+cache, func(t *testing.T) { test(t, newBench(t, "--watch-cache="+cache).ready()) })
+		t.Run("cache "+cache, func(t *testing.T) { test(t, newFixture(t, "--watch-cache="+cache).waitReady()) })
 	}
 }
 
 // This test and the following ones each check one guarantee of a watch.
 
 func TestWatchIsOrderedWithoutGaps(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		_, err := b.create(newConfigMap("cm"))
 		require.NoError(t, err)
 		w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default"})
@@ -58,7 +58,7 @@ func TestWatchIsOrderedWithoutGaps(t *testing.T) {
 }
 
 func TestWatchIsResumableFromAnyRevisionOfItsWindow(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		resp, err := b.create(newConfigMap("cm"))
 		require.NoError(t, err)
 		from := []int64{api.Revision(resp.Object)}
@@ -75,7 +75,7 @@ func TestWatchIsResumableFromAnyRevisionOfItsWindow(t *testing.T) {
 }
 
 func TestWatchFromBeforeTheWindowGetsGone(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	first := b.changeConfigMap("cm", "first")
@@ -90,8 +90,8 @@ func TestWatchFromBeforeTheWindowGetsGone(t *testing.T) {
 	assert.Contains(t, w.events[0].Err.Error(), fmt.Sprintf("too old resource version: %d (", first-1))
 }
 
-func TestWatchIsFilteredByWhatAnObjectWasAndIs(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+func TestWatchReportsObjectsEnteringAndLeavingSelector(t *testing.T) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0",
 			LabelSelector: labels.SelectorFromSet(labels.Set{"app": "web"})})
 		b.run(time.Second)
@@ -111,18 +111,18 @@ func TestWatchIsFilteredByWhatAnObjectWasAndIs(t *testing.T) {
 }
 
 func TestKubeletsWatchSeesOnlyPodsOfItsNode(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		w := b.watch(&api.Request{Resource: api.Pods, ResourceVersion: "0",
 			FieldSelector: fields.ParseSelectorOrDie("spec.nodeName=worker-1")})
 		b.run(time.Second)
-		b.boundPod("web-1", "worker-1")
-		b.boundPod("web-2", "worker-2")
+		b.createBoundPod("web-1", "worker-1")
+		b.createBoundPod("web-2", "worker-2")
 		assert.Equal(t, []string{"ADDED web-1"}, w.strings())
 	})
 }
 
 func TestWatchWithoutRevisionBeginsWithTheState(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		for _, name := range []string{"b", "a"} {
 			_, err := b.create(newConfigMap(name))
 			require.NoError(t, err)
@@ -134,8 +134,8 @@ func TestWatchWithoutRevisionBeginsWithTheState(t *testing.T) {
 	})
 }
 
-func TestBookmarkTellsAWatcherHowFarItIs(t *testing.T) {
-	b := newBench(t).ready()
+func TestBookmarkReportsCurrentRevision(t *testing.T) {
+	b := newFixture(t).waitReady()
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, Namespace: "default", ResourceVersion: "0",
 		AllowWatchBookmarks: true, FieldSelector: fields.ParseSelectorOrDie("metadata.name=other")})
 	b.run(time.Second)
@@ -147,8 +147,8 @@ func TestBookmarkTellsAWatcherHowFarItIs(t *testing.T) {
 	assert.Equal(t, revision, api.Revision(w.events[0].Object))
 }
 
-func TestWatchEndsWhenTheClientSaidOrAfterHalfAnHour(t *testing.T) {
-	withAndWithoutCache(t, func(t *testing.T, b *bench) {
+func TestWatchEndsAtClientOrDefaultTimeout(t *testing.T) {
+	withAndWithoutCache(t, func(t *testing.T, b *fixture) {
 		began := b.k.Now()
 		short := b.watch(&api.Request{Resource: api.ConfigMaps, TimeoutSeconds: 300})
 		long := b.watch(&api.Request{Resource: api.ConfigMaps})
@@ -161,8 +161,8 @@ func TestWatchEndsWhenTheClientSaidOrAfterHalfAnHour(t *testing.T) {
 	})
 }
 
-func TestConsistentListSeesWhatWasWrittenBefore(t *testing.T) {
-	b := newBench(t).ready()
+func TestConsistentListIncludesEarlierWrites(t *testing.T) {
+	b := newFixture(t).waitReady()
 	// Secrets are not written, so only a progress notification from etcd can bring their cache up to date.
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
@@ -172,7 +172,7 @@ func TestConsistentListSeesWhatWasWrittenBefore(t *testing.T) {
 }
 
 func TestListWaitsThreeSecondsForARevision(t *testing.T) {
-	b := newBenchOf(t, 30).ready()
+	b := newFixtureForRelease(t, 30).waitReady()
 	resp, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	wanted := api.Revision(resp.Object) + 1000
@@ -180,16 +180,16 @@ func TestListWaitsThreeSecondsForARevision(t *testing.T) {
 	var took time.Duration
 	b.client.Start(&api.Request{Verb: api.List, Resource: api.ConfigMaps,
 		ResourceVersion:      formatRevision(wanted),
-		ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan, Within: 3500 * time.Millisecond},
+		ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan, Timeout: 3500 * time.Millisecond},
 		func(_ *api.Response, e error) { took, err = b.k.Now().Sub(began), e })
 	b.run(5 * time.Second)
 	require.Error(t, err) // the client retries until its timeout, because the response has Retry-After: 1
 	assert.InDelta(t, 3.5, took.Seconds(), 0.1)
-	assert.Contains(t, tooLarge(wanted, 7).Error(), fmt.Sprintf("Too large resource version: %d, current: 7", wanted))
+	assert.Contains(t, tooLargeRevisionError(wanted, 7).Error(), fmt.Sprintf("Too large resource version: %d, current: 7", wanted))
 }
 
-func TestListOfOneKindIsInTheOrderOfKeysAndPaged(t *testing.T) {
-	b := newBench(t).ready()
+func TestListIsSortedAndPaginated(t *testing.T) {
+	b := newFixture(t).waitReady()
 	for _, name := range []string{"c", "a", "b"} {
 		_, err := b.create(newConfigMap(name))
 		require.NoError(t, err)
@@ -209,7 +209,7 @@ func TestListOfOneKindIsInTheOrderOfKeysAndPaged(t *testing.T) {
 }
 
 func TestLostEtcdWatchLeavesTheCacheReadyForHalfAMinute(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	w := b.watch(&api.Request{Resource: api.ConfigMaps, ResourceVersion: "0"})
 	b.run(time.Second)
 	began := b.k.Now()
@@ -225,23 +225,23 @@ func TestLostEtcdWatchLeavesTheCacheReadyForHalfAMinute(t *testing.T) {
 }
 
 func TestUnreadyCacheAnswersListsWith429AndSendsReadsToEtcd(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	_, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	b.etcd.failWatches(5) // a compacted revision makes the caches relist
 	b.etcd.frozen = true
 	b.run(100 * time.Millisecond)
-	_, err = b.raw(&api.Request{Verb: api.List, Resource: api.ConfigMaps, ResourceVersion: "0"})
+	_, err = b.rawRequest(&api.Request{Verb: api.List, Resource: api.ConfigMaps, ResourceVersion: "0"})
 	require.True(t, apierrors.IsTooManyRequests(err), "%v", err)
 	assert.Equal(t, "storage is (re)initializing", err.Error())
 	_, err = b.request(&api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "default", Name: "cm",
-		ResourceVersion: "0", Within: 2 * time.Second})
+		ResourceVersion: "0", Timeout: 2 * time.Second})
 	assert.ErrorContains(t, err, "context deadline exceeded", "it hangs at etcd")
 }
 
 // As in upstream's DefaultWatchCacheSizes, the server watches Events in etcd only while a client does.
 func TestEventsAreNotCached(t *testing.T) {
-	b := newBench(t).ready()
+	b := newFixture(t).waitReady()
 	watched := func(r *api.Resource) (open int) {
 		for _, w := range b.etcd.watches {
 			if string(w.request.Key) == r.Prefix && !w.closed {

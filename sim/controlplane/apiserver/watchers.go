@@ -24,7 +24,7 @@ func tooLargeCause() []metav1.StatusCause {
 type scopeKey struct{ namespace, name, node string }
 
 // mask returns a three-bit mask of the key's fields that are set.
-func (k scopeKey) shape() int {
+func (k scopeKey) mask() int {
 	n := 0
 	for i, part := range [...]string{k.namespace, k.name, k.node} {
 		if part != "" {
@@ -36,25 +36,25 @@ func (k scopeKey) shape() int {
 
 // watcher is the server side of one client's watch.
 type watcher struct {
-	cache    *watchCache
-	call     *hardware.Call
-	scope    scopeKey
-	filter   filter
-	after    int64 // events up to and including this revision are skipped
-	sent     int64 // revision of the last event or bookmark sent
-	bookmark bool
-	closed   bool
-	timer    sim.Timer
-	tables   *request // the watch request if it asked for tables; otherwise nil
+	cache         *watchCache
+	call          *hardware.Call
+	scope         scopeKey
+	filter        selectorFilter
+	startRevision int64 // events up to and including this revision are skipped
+	sentRevision  int64 // revision of the last event or bookmark sent
+	bookmark      bool
+	closed        bool
+	timer         sim.Timer
+	tableRequest  *request // the watch request if it asked for tables; otherwise nil
 
 	group *watcherList
-	links [2]link // list links, indexed by inCache and inGroup
+	links [2]watcherLink // list links, indexed by inCache and inGroup
 }
 
 // watcherList is a doubly linked list of watchers, oldest first.
 type watcherList struct{ first, last *watcher }
 
-type link struct{ next, prev *watcher }
+type watcherLink struct{ next, prev *watcher }
 
 // Indexes into watcher.links: the list of all of a cache's watchers, and the list of the watcher's scope group.
 const (
@@ -88,17 +88,17 @@ func (l *watcherList) remove(w *watcher, in int) {
 
 // watcherSet holds all watchers of a watch cache.
 type watcherSet struct {
-	cache     *watchCache
-	all       watcherList
-	groups    map[scopeKey]*watcherList
-	shapes    [8]int // number of groups with each scopeKey mask
-	bookmarks []bookmarkDue
-	timer     sim.Timer
-	marked    *api.WatchEvent // the most recently built bookmark event, reused for the same revision
-	markedAt  int64
+	cache                *watchCache
+	all                  watcherList
+	groups               map[scopeKey]*watcherList
+	groupsByMask         [8]int // number of groups with each scopeKey mask
+	bookmarks            []scheduledBookmark
+	timer                sim.Timer
+	lastBookmark         *api.WatchEvent // the most recently built bookmark event, reused for the same revision
+	lastBookmarkRevision int64
 }
 
-type bookmarkDue struct {
+type scheduledBookmark struct {
 	at      sim.Time
 	watcher *watcher
 }
@@ -114,14 +114,14 @@ func (s *watcherSet) add(w *watcher, lifetime time.Duration) {
 	if w.group == nil {
 		w.group = &watcherList{}
 		s.groups[w.scope] = w.group
-		s.shapes[w.scope.shape()]++
+		s.groupsByMask[w.scope.mask()]++
 	}
 	s.all.add(w, inCache)
 	w.group.add(w, inGroup)
 	w.call.OnCancel(func() { s.remove(w) })
 	w.timer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.end(w) })
 	if w.bookmark {
-		s.bookmarkLater(w)
+		s.scheduleBookmark(w)
 	}
 }
 
@@ -135,7 +135,7 @@ func (s *watcherSet) remove(w *watcher) {
 	w.group.remove(w, inGroup)
 	if w.group.first == nil {
 		delete(s.groups, w.scope)
-		s.shapes[w.scope.shape()]--
+		s.groupsByMask[w.scope.mask()]--
 	}
 }
 
@@ -189,7 +189,7 @@ func (s *watcherSet) deliverByNode(namespace string, ev *cacheEvent) {
 }
 
 func (s *watcherSet) deliver(key scopeKey, ev *cacheEvent) {
-	if s.shapes[key.shape()] == 0 {
+	if s.groupsByMask[key.mask()] == 0 {
 		return
 	}
 	group := s.groups[key]
@@ -197,40 +197,40 @@ func (s *watcherSet) deliver(key scopeKey, ev *cacheEvent) {
 		return
 	}
 	for w := group.first; w != nil; w = w.links[inGroup].next {
-		w.show(ev)
+		w.deliver(ev)
 	}
 }
 
 // deliver sends an event to the watcher if it matches. An object that starts to match is reported as Added, and one
 // that stops matching as Deleted.
-func (w *watcher) show(ev *cacheEvent) {
-	if ev.revision <= w.after {
+func (w *watcher) deliver(ev *cacheEvent) {
+	if ev.revision <= w.startRevision {
 		return
 	}
 	c := w.cache
-	is := ev.current != nil && w.sees(c, ev.current)
-	was := ev.previous != nil && w.sees(c, ev.previous)
+	is := ev.current != nil && w.matches(c, ev.current)
+	was := ev.previous != nil && w.matches(c, ev.previous)
 	switch {
 	case is && was:
-		w.send(c.watchers.message(ev, api.Modified))
+		w.send(c.watchers.watchEvent(ev, api.Modified))
 	case is:
-		w.send(c.watchers.message(ev, api.Added))
+		w.send(c.watchers.watchEvent(ev, api.Added))
 	case was:
-		w.send(c.watchers.message(ev, api.Deleted))
+		w.send(c.watchers.watchEvent(ev, api.Deleted))
 	default:
 		return
 	}
-	w.sent = ev.revision
+	w.sentRevision = ev.revision
 }
 
 // matches reports whether an object version passes the watcher's filter. The node is checked too, as the only part of
 // the scope that can change.
-func (w *watcher) sees(c *watchCache, v *version) bool {
+func (w *watcher) matches(c *watchCache, v *objectVersion) bool {
 	return (w.scope.node == "" || nodeOf(v) == w.scope.node) && w.filter.matches(c, v)
 }
 
 // watchEvent returns the watch event for a change. It is built once and shared by the watchers of all API servers.
-func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
+func (s *watcherSet) watchEvent(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 	slot := 0
 	switch t {
 	case api.Modified:
@@ -238,7 +238,7 @@ func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 	case api.Deleted:
 		slot = 2
 	}
-	place := s.cache.server.family.recents.message(ev, slot)
+	place := s.cache.server.shared.recentRevisions.eventSlot(ev, slot)
 	if *place != nil {
 		return *place
 	}
@@ -255,10 +255,10 @@ func (s *watcherSet) message(ev *cacheEvent, t api.EventType) *api.WatchEvent {
 	return m
 }
 
-func (s *watcherSet) bookmarkLater(w *watcher) {
+func (s *watcherSet) scheduleBookmark(w *watcher) {
 	// Round to whole seconds so that one timer serves many watchers (cacher.go watcherBookmarkTimeBuckets).
 	at := (s.cache.server.kernel.Now().Add(bookmarkPeriod) / sim.Time(time.Second)) * sim.Time(time.Second)
-	s.bookmarks = append(s.bookmarks, bookmarkDue{at, w})
+	s.bookmarks = append(s.bookmarks, scheduledBookmark{at, w})
 	if !s.timer.Pending() {
 		s.timer = s.cache.server.scope.At(at, "bookmarks", s.sendBookmarks)
 	}
@@ -278,11 +278,11 @@ func (s *watcherSet) sendBookmarks() {
 		if w.closed {
 			continue
 		}
-		if revision := s.cache.revision; revision > w.sent && revision > w.after {
+		if revision := s.cache.revision; revision > w.sentRevision && revision > w.startRevision {
 			w.send(s.bookmark(revision))
-			w.sent = revision
+			w.sentRevision = revision
 		}
-		s.bookmarkLater(w)
+		s.scheduleBookmark(w)
 	}
 	if len(s.bookmarks) > 0 && !s.timer.Pending() {
 		s.timer = s.cache.server.scope.At(s.bookmarks[0].at, "bookmarks", s.sendBookmarks)
@@ -290,18 +290,18 @@ func (s *watcherSet) sendBookmarks() {
 }
 
 func (s *watcherSet) bookmark(revision int64) *api.WatchEvent {
-	if s.marked == nil || s.markedAt != revision {
+	if s.lastBookmark == nil || s.lastBookmarkRevision != revision {
 		object := s.cache.resource.New()
 		object.GetObjectKind().SetGroupVersionKind(s.cache.resource.GVK)
 		object.SetResourceVersion(formatRevision(revision))
-		s.marked, s.markedAt = &api.WatchEvent{Type: api.Bookmark, Object: object}, revision
+		s.lastBookmark, s.lastBookmarkRevision = &api.WatchEvent{Type: api.Bookmark, Object: object}, revision
 	}
-	return s.marked
+	return s.lastBookmark
 }
 
 // send sends a watch event, adding a table if the client requested one.
 func (w *watcher) send(e *api.WatchEvent) {
-	if q := w.tables; q != nil {
+	if q := w.tableRequest; q != nil {
 		own := *e // copy the event, which other watchers share
 		objects := []api.Object{e.Object}
 		if e.Type == api.Bookmark {
@@ -312,7 +312,7 @@ func (w *watcher) send(e *api.WatchEvent) {
 	w.call.Send(e)
 }
 
-func (q *request) tables() *request {
+func (q *request) tableRequest() *request {
 	if !q.Table {
 		return nil
 	}

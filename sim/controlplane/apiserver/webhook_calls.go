@@ -45,32 +45,32 @@ var errDeadline = errors.New("context deadline exceeded")
 
 // callWebhook calls a webhook and applies its failure policy to any error.
 func (q *request) callWebhook(p *sim.Proc, w *webhook) error {
-	if err := w.refusesDryRun(); q.DryRun && err != nil {
+	if err := w.dryRunError(); q.DryRun && err != nil {
 		return err
 	}
 	s := q.server
-	within := min(time.Duration(ptr.Deref(w.TimeoutSeconds, 30))*time.Second, q.within())
+	within := min(time.Duration(ptr.Deref(w.TimeoutSeconds, 30))*time.Second, q.timeLeft())
 	p.Because(api.CauseOf(s.kernel, w.configuration))
-	err := s.post(p, w, within)
+	err := s.postReview(p, w, within)
 	if err != nil {
-		err = s.callFailure(w, within, err)
+		err = s.webhookCallError(w, within, err)
 	}
-	failed := s.tellOfWebhook(w, err)
+	failed := s.reportWebhookState(w, err)
 	p.Because(q.cause)
 	switch {
 	case err == nil:
 		return nil
 	case p.Now() >= q.deadline:
-		q.failedBy = cmp.Or(q.failedBy, failed)
-		return q.timedOut()
-	case w.ignored():
+		q.failureCause = cmp.Or(q.failureCause, failed)
+		return q.timeoutError()
+	case w.ignoresFailures():
 		return nil
 	}
-	q.failedBy = cmp.Or(q.failedBy, failed)
+	q.failureCause = cmp.Or(q.failureCause, failed)
 	return apierrors.NewInternalError(err)
 }
 
-func (w *webhook) ignored() bool {
+func (w *webhook) ignoresFailures() bool {
 	return ptr.Deref(w.FailurePolicy, admissionv1.Fail) == admissionv1.Ignore
 }
 
@@ -85,7 +85,7 @@ func (w *webhook) url() string {
 }
 
 // webhookCallError formats the error of a failed webhook call as the server's release does.
-func (s *Server) callFailure(w *webhook, within time.Duration, err error) error {
+func (s *Server) webhookCallError(w *webhook, within time.Duration, err error) error {
 	if errors.Is(err, sim.ErrTimeout) || errors.Is(err, hardware.ErrDialTimeout) {
 		err = errDeadline
 	}
@@ -102,7 +102,7 @@ func (s *Server) callFailure(w *webhook, within time.Duration, err error) error 
 }
 
 // postReview sends an admission review to a webhook and waits for the response.
-func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error) {
+func (s *Server) postReview(p *sim.Proc, w *webhook, within time.Duration) (err error) {
 	c, at := &s.webhooks, w.url()
 	if c.idle == nil {
 		c.idle = map[string][]idleConnection{}
@@ -119,7 +119,7 @@ func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error)
 	}
 	c.idle[at] = idle
 	if use.transport == nil {
-		if use.address, err = s.resolve(&w.ClientConfig); err != nil {
+		if use.address, err = s.resolveWebhook(&w.ClientConfig); err != nil {
 			return err
 		}
 		use.transport = hardware.NewTransport(s.process, hardware.TransportConfig{NoPings: true})
@@ -134,7 +134,7 @@ func (s *Server) post(p *sim.Proc, w *webhook, within time.Duration) (err error)
 }
 
 // resolveWebhook returns the host and port at which to reach a webhook (kube-aggregator pkg/apiserver/resolvers.go).
-func (s *Server) resolve(config *admissionv1.WebhookClientConfig) (string, error) {
+func (s *Server) resolveWebhook(config *admissionv1.WebhookClientConfig) (string, error) {
 	to := config.Service
 	if to == nil {
 		u, err := url.Parse(ptr.Deref(config.URL, ""))
@@ -143,7 +143,7 @@ func (s *Server) resolve(config *admissionv1.WebhookClientConfig) (string, error
 		}
 		return u.Hostname() + ":" + cmp.Or(u.Port(), "443"), nil
 	}
-	service, found := s.find(api.Services, to.Namespace, to.Name).(*corev1.Service)
+	service, found := s.getCached(api.Services, to.Namespace, to.Name).(*corev1.Service)
 	if !found {
 		return "", apierrors.NewNotFound(corev1.Resource("service"), to.Name)
 	}
@@ -157,15 +157,15 @@ func (s *Server) resolve(config *admissionv1.WebhookClientConfig) (string, error
 	case at < 0:
 		return "", fmt.Errorf("no service port %d found for service %q", number, to.Name)
 	case s.options.aggregatorRouting:
-		return s.endpointOf(service, service.Spec.Ports[at].Name)
+		return s.pickEndpoint(service, service.Spec.Ports[at].Name)
 	}
 	return fmt.Sprintf("%s:%d", service.Spec.ClusterIP, number), nil
 }
 
 // pickEndpoint returns a random ready endpoint of a Service's named port.
-func (s *Server) endpointOf(service *corev1.Service, port string) (string, error) {
+func (s *Server) pickEndpoint(service *corev1.Service, port string) (string, error) {
 	var ready []string
-	if endpoints, found := s.find(api.Endpoints, service.Namespace, service.Name).(*corev1.Endpoints); found {
+	if endpoints, found := s.getCached(api.Endpoints, service.Namespace, service.Name).(*corev1.Endpoints); found {
 		s.kernel.Because(api.CauseOf(s.kernel, endpoints))
 		for _, subset := range endpoints.Subsets {
 			at := slices.IndexFunc(subset.Ports, func(p corev1.EndpointPort) bool { return p.Name == port })
@@ -181,7 +181,7 @@ func (s *Server) endpointOf(service *corev1.Service, port string) (string, error
 }
 
 // getCached returns an object from a watch cache, or nil if it is not cached.
-func (s *Server) find(r *api.Resource, namespace, name string) api.Object {
+func (s *Server) getCached(r *api.Resource, namespace, name string) api.Object {
 	if c := s.registryOf(r).cache; c != nil {
 		if v := c.find(namespace, name); v != nil {
 			return c.object(v)
@@ -192,22 +192,22 @@ func (s *Server) find(r *api.Resource, namespace, name string) api.Object {
 
 // reportWebhookState emits a trace event when calls to a webhook start to fail or recover. It returns the event of the
 // ongoing failure, or 0. The state is shared by all API servers, so each transition is reported once.
-func (s *Server) tellOfWebhook(w *webhook, err error) sim.EventID {
-	told := s.family.failingWebhooks
+func (s *Server) reportWebhookState(w *webhook, err error) sim.EventID {
+	failing := s.shared.failingWebhooks
 	event := sim.Event{Level: sim.Story, Object: api.EventName(w.configuration), Details: sim.Details{Name: w.Name}}
 	key := string(w.configuration.GetUID()) + "/" + w.Name
 	switch {
-	case err != nil && told[key] == 0:
+	case err != nil && failing[key] == 0:
 		event.Reason, event.Message = "WebhookFails", err.Error()
-		if w.ignored() {
+		if w.ignoresFailures() {
 			event.Reason = "WebhookSkipped"
 		}
-		told[key] = s.scope.Emit(event)
-	case err == nil && told[key] != 0:
+		failing[key] = s.scope.Emit(event)
+	case err == nil && failing[key] != 0:
 		event.Reason, event.Message = "WebhookAnswers", "the webhook "+w.Name+" answers"
-		s.kernel.Because(s.kernel.Trace().EndOf(told[key]))
+		s.kernel.Because(s.kernel.Trace().RecoveryOf(failing[key]))
 		s.scope.Emit(event)
-		delete(told, key)
+		delete(failing, key)
 	}
-	return told[key]
+	return failing[key]
 }

@@ -49,14 +49,14 @@ func webhooksOf(obj api.Object) (all []webhook) {
 }
 
 // admissionAttributes describes a request to admission webhooks.
-type admission struct {
+type admissionAttributes struct {
 	operation   admissionv1.OperationType
 	object, old api.Object // nil if the operation has no such object
 }
 
 // callMutatingWebhooks calls the mutating webhooks that match a request, in order.
-func (q *request) mutate(p *sim.Proc, a admission) error {
-	hooks, err := q.concerned(p, api.MutatingWebhookConfigurations, "MutatingAdmissionWebhook", a)
+func (q *request) callMutatingWebhooks(p *sim.Proc, a admissionAttributes) error {
+	hooks, err := q.matchingWebhooks(p, api.MutatingWebhookConfigurations, "MutatingAdmissionWebhook", a)
 	for i := 0; err == nil && i < len(hooks); i++ {
 		err = q.callWebhook(p, &hooks[i])
 	}
@@ -65,8 +65,8 @@ func (q *request) mutate(p *sim.Proc, a admission) error {
 
 // callValidatingWebhooks calls the matching validating webhooks in parallel, waits for all of them and returns the
 // first error.
-func (q *request) validate(p *sim.Proc, a admission) error {
-	hooks, err := q.concerned(p, api.ValidatingWebhookConfigurations, "ValidatingAdmissionWebhook", a)
+func (q *request) callValidatingWebhooks(p *sim.Proc, a admissionAttributes) error {
+	hooks, err := q.matchingWebhooks(p, api.ValidatingWebhookConfigurations, "ValidatingAdmissionWebhook", a)
 	if len(hooks) == 0 {
 		return err
 	}
@@ -88,8 +88,8 @@ func (q *request) validate(p *sim.Proc, a admission) error {
 
 // callWebhooks runs mutating and validating webhooks for the requests that bypass createOnce and prepareUpdate:
 // deletes, and subresources that have their own body type or no body.
-func (q *request) askWebhooks(p *sim.Proc) error {
-	a := admission{object: q.Object}
+func (q *request) callWebhooks(p *sim.Proc) error {
+	a := admissionAttributes{object: q.Object}
 	switch {
 	case q.Verb == api.Delete:
 		a.operation = admissionv1.Delete
@@ -104,24 +104,24 @@ func (q *request) askWebhooks(p *sim.Proc) error {
 	default:
 		return nil
 	}
-	if q.Verb == api.Delete && (q.server.cached(api.MutatingWebhookConfigurations) != nil ||
-		q.server.cached(api.ValidatingWebhookConfigurations) != nil) {
+	if q.Verb == api.Delete && (q.server.cachedObjects(api.MutatingWebhookConfigurations) != nil ||
+		q.server.cachedObjects(api.ValidatingWebhookConfigurations) != nil) {
 		v, _, err := q.current(p)
 		if v == nil {
 			return err
 		}
 		a.old = q.objectOf(v)
 	}
-	if err := q.mutate(p, a); err != nil {
+	if err := q.callMutatingWebhooks(p, a); err != nil {
 		return err
 	}
-	return q.validate(p, a)
+	return q.callValidatingWebhooks(p, a)
 }
 
 // cachedObjects returns all objects in a resource's watch cache, in key order.
-func (s *Server) cached(r *api.Resource) (all []api.Object) {
+func (s *Server) cachedObjects(r *api.Resource) (all []api.Object) {
 	if c := s.registryOf(r).cache; c != nil && len(c.objects) > 0 {
-		c.inOrder().Scan(func(key string) bool {
+		c.orderedKeys().Scan(func(key string) bool {
 			all = append(all, c.object(c.get(key)))
 			return true
 		})
@@ -132,20 +132,20 @@ func (s *Server) cached(r *api.Resource) (all []api.Object) {
 // matchingWebhooks returns the webhooks of one configuration kind that match a request. Webhook configurations
 // themselves are exempt, so that a broken webhook can always be removed (predicates/rules
 // IsExemptAdmissionConfigurationResource).
-func (q *request) concerned(p *sim.Proc, kind *api.Resource, plugin string, a admission) ([]webhook, error) {
+func (q *request) matchingWebhooks(p *sim.Proc, kind *api.Resource, plugin string, a admissionAttributes) ([]webhook, error) {
 	var found []webhook
-	for _, configuration := range q.server.cached(kind) {
-		if q.Resource.GVK.Group == admissionv1.GroupName || !q.plugin(plugin) {
+	for _, configuration := range q.server.cachedObjects(kind) {
+		if q.Resource.GVK.Group == admissionv1.GroupName || !q.pluginEnabled(plugin) {
 			break
 		}
 		for _, w := range webhooksOf(configuration) {
 			ruled := slices.ContainsFunc(w.Rules, func(r admissionv1.RuleWithOperations) bool {
-				return listed(r.Operations, a.operation) && q.isIn(&r.Rule)
+				return containsOrWildcard(r.Operations, a.operation) && q.matchesRule(&r.Rule)
 			})
-			if !ruled || len(w.MatchConditions) > 0 || !a.selectedBy(w.ObjectSelector) {
+			if !ruled || len(w.MatchConditions) > 0 || !a.matchesObjectSelector(w.ObjectSelector) {
 				continue
 			}
-			if selected, err := q.inSelectedNamespace(p, w.NamespaceSelector, a); err != nil {
+			if selected, err := q.matchesNamespaceSelector(p, w.NamespaceSelector, a); err != nil {
 				return nil, err
 			} else if selected {
 				found = append(found, w)
@@ -155,13 +155,13 @@ func (q *request) concerned(p *sim.Proc, kind *api.Resource, plugin string, a ad
 	return found, nil
 }
 
-func listed[T ~string](list []T, value T) bool {
+func containsOrWildcard[T ~string](list []T, value T) bool {
 	return slices.Contains(list, value) || slices.Contains(list, "*")
 }
 
 // matchesRule reports whether a webhook rule matches the request's resource in any served version, since the server
 // does not track which version the client used.
-func (q *request) isIn(rule *admissionv1.Rule) bool {
+func (q *request) matchesRule(rule *admissionv1.Rule) bool {
 	r := q.Resource
 	switch ptr.Deref(rule.Scope, admissionv1.AllScopes) {
 	case admissionv1.NamespacedScope:
@@ -177,7 +177,7 @@ func (q *request) isIn(rule *admissionv1.Rule) bool {
 		plural, sub, _ := strings.Cut(name, "/")
 		return (plural == "*" || plural == r.Plural) && (sub == "*" || sub == q.Subresource)
 	})
-	return named && listed(rule.APIGroups, r.GVK.Group) && slices.ContainsFunc(rule.APIVersions, func(v string) bool {
+	return named && containsOrWildcard(rule.APIGroups, r.GVK.Group) && slices.ContainsFunc(rule.APIVersions, func(v string) bool {
 		if r.Definition != nil && v != "*" {
 			return slices.ContainsFunc(r.Definition.Spec.Versions, func(own crd.Version) bool {
 				return own.Name == v && own.Served
@@ -189,32 +189,32 @@ func (q *request) isIn(rule *admissionv1.Rule) bool {
 }
 
 // selectorMatches reports whether a webhook's selector matches a label set. A nil selector matches everything.
-func selects(selector *metav1.LabelSelector, set map[string]string) bool {
+func selectorMatches(selector *metav1.LabelSelector, set map[string]string) bool {
 	s, err := metav1.LabelSelectorAsSelector(selector)
 	return selector == nil || err == nil && s.Matches(labels.Set(set))
 }
 
 // matchesObjectSelector reports whether an objectSelector matches the new or the old object.
-func (a admission) selectedBy(selector *metav1.LabelSelector) bool {
-	return selector.Size() == 0 || a.object != nil && selects(selector, a.object.GetLabels()) ||
-		a.old != nil && selects(selector, a.old.GetLabels())
+func (a admissionAttributes) matchesObjectSelector(selector *metav1.LabelSelector) bool {
+	return selector.Size() == 0 || a.object != nil && selectorMatches(selector, a.object.GetLabels()) ||
+		a.old != nil && selectorMatches(selector, a.old.GetLabels())
 }
 
 // matchesNamespaceSelector reports whether a namespaceSelector matches the request (predicates/namespace/matcher.go).
 // Cluster-scoped objects other than Namespaces always match.
-func (q *request) inSelectedNamespace(p *sim.Proc, selector *metav1.LabelSelector, a admission) (bool, error) {
+func (q *request) matchesNamespaceSelector(p *sim.Proc, selector *metav1.LabelSelector, a admissionAttributes) (bool, error) {
 	if ns := cmp.Or(a.object, a.old); q.Resource == api.Namespaces && ns != nil {
-		return selects(selector, ns.GetLabels()), nil
+		return selectorMatches(selector, ns.GetLabels()), nil
 	}
 	if !q.Resource.Namespaced || selector.Size() == 0 {
 		return true, nil
 	}
-	ns, err := q.namespace(p)
-	return err == nil && selects(selector, ns.Labels), err
+	ns, err := q.getNamespace(p)
+	return err == nil && selectorMatches(selector, ns.Labels), err
 }
 
 // dryRunError returns the error for a dry-run request to a webhook that may have side effects, or nil if it has none.
-func (w *webhook) refusesDryRun() error {
+func (w *webhook) dryRunError() error {
 	switch ptr.Deref(w.SideEffects, admissionv1.SideEffectClassUnknown) {
 	case admissionv1.SideEffectClassNone, admissionv1.SideEffectClassNoneOnDryRun:
 		return nil

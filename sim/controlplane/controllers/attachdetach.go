@@ -26,27 +26,27 @@ import (
 const maxWaitForUnmount = 6 * time.Minute
 
 // attachDetachController attaches volumes to the nodes whose pods need them and detaches them afterward.
-type attachDetach struct {
+type attachDetachController struct {
 	*manager
-	claims      *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	volumes     *controlplane.Informer[*corev1.PersistentVolume]
-	attachments *controlplane.Informer[*storagev1.VolumeAttachment]
-	byVolume    *controlplane.Index[*storagev1.VolumeAttachment]
-	queue       *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
-	events      *controlplane.Recorder
-	consumers   *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
-	detaching   map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
-	waits       map[string]sim.EventID           // the DetachWaits trace event of each attachment whose detach is delayed
-	refused     map[string]sim.EventID           // by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
+	claims            *controlplane.Informer[*corev1.PersistentVolumeClaim]
+	volumes           *controlplane.Informer[*corev1.PersistentVolume]
+	attachments       *controlplane.Informer[*storagev1.VolumeAttachment]
+	byVolume          *controlplane.Index[*storagev1.VolumeAttachment]
+	queue             *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
+	events            *controlplane.Recorder
+	consumers         *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
+	detachRequestedAt map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
+	detachWaitEvents  map[string]sim.EventID           // the DetachWaits trace event of each attachment whose detach is delayed
+	blockedPods       map[string]sim.EventID           // by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
 }
 
-func newAttachDetach(m *manager) *attachDetach {
-	c := &attachDetach{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
+func newAttachDetachController(m *manager) *attachDetachController {
+	c := &attachDetachController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		volumes:     informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),
 		queue:       controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
-		events:      m.recorder("attachdetach-controller"), detaching: map[string]sim.Time{},
-		refused: map[string]sim.EventID{}, waits: map[string]sim.EventID{}}
+		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
+		blockedPods: map[string]sim.EventID{}, detachWaitEvents: map[string]sim.EventID{}}
 	c.consumers = m.pods.Index(func(pod *corev1.Pod) string {
 		if api.UsesClaim(pod, "") {
 			return pod.Namespace
@@ -62,7 +62,7 @@ func newAttachDetach(m *manager) *attachDetach {
 	m.pods.Handle(controlplane.Handler[*corev1.Pod]{OnAdd: c.podChanged,
 		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
 		OnDelete: func(pod *corev1.Pod, _ bool) {
-			delete(c.refused, string(pod.UID))
+			delete(c.blockedPods, string(pod.UID))
 			c.podChanged(pod)
 		}})
 	c.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
@@ -72,16 +72,16 @@ func newAttachDetach(m *manager) *attachDetach {
 		OnAdd: func(a *storagev1.VolumeAttachment) { c.attachmentChanged(a) },
 		OnUpdate: func(old, a *storagev1.VolumeAttachment) {
 			if !old.Status.Attached && a.Status.Attached {
-				c.attached(a)
+				c.recordAttached(a)
 			}
 		},
 		OnDelete: func(a *storagev1.VolumeAttachment, _ bool) {
-			delete(c.detaching, a.Name)
-			delete(c.waits, a.Name)
+			delete(c.detachRequestedAt, a.Name)
+			delete(c.detachWaitEvents, a.Name)
 			c.attachmentChanged(a)
 		}})
 	m.nodes.Handle(controlplane.Handler[*corev1.Node]{OnUpdate: func(old, node *corev1.Node) {
-		if len(c.detaching) > 0 && (isNodeReady(old) != isNodeReady(node) || len(old.Spec.Taints) != len(node.Spec.Taints)) {
+		if len(c.detachRequestedAt) > 0 && (isNodeReady(old) != isNodeReady(node) || len(old.Spec.Taints) != len(node.Spec.Taints)) {
 			for i := range c.attachments.Len() {
 				if a := c.attachments.At(i); a.Spec.NodeName == node.Name {
 					c.attachmentChanged(a)
@@ -92,14 +92,14 @@ func newAttachDetach(m *manager) *attachDetach {
 	return c
 }
 
-func (c *attachDetach) run() {
+func (c *attachDetachController) run() {
 	c.whenSynced("persistentvolume-attach-detach", func(*sim.Proc) {
 		c.queue.RunRetrying("persistentvolume-attach-detach", 10, 0, c.sync)
 	}, c.pods, c.nodes, c.claims, c.volumes, c.attachments)
 }
 
 // podChanged queues the volumes of a scheduled pod.
-func (c *attachDetach) podChanged(pod *corev1.Pod) {
+func (c *attachDetachController) podChanged(pod *corev1.Pod) {
 	if pod.Spec.NodeName == "" {
 		return
 	}
@@ -112,13 +112,13 @@ func (c *attachDetach) podChanged(pod *corev1.Pod) {
 	}
 }
 
-func (c *attachDetach) claimChanged(claim *corev1.PersistentVolumeClaim) {
+func (c *attachDetachController) claimChanged(claim *corev1.PersistentVolumeClaim) {
 	if claim.Spec.VolumeName != "" {
 		c.queue.Add(claim.Spec.VolumeName)
 	}
 }
 
-func (c *attachDetach) attachmentChanged(a *storagev1.VolumeAttachment) {
+func (c *attachDetachController) attachmentChanged(a *storagev1.VolumeAttachment) {
 	if a.Spec.Source.PersistentVolumeName != nil {
 		c.queue.Add(*a.Spec.Source.PersistentVolumeName)
 	}
@@ -135,7 +135,7 @@ func usesClaim(pod *corev1.Pod, claim string) bool {
 }
 
 // usersOf returns the pods that need volume v attached, sorted by name.
-func (c *attachDetach) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
+func (c *attachDetachController) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
 	if v == nil || v.Spec.ClaimRef == nil || !api.Attachable(v) {
 		return nil
 	}
@@ -146,26 +146,26 @@ func (c *attachDetach) usersOf(v *corev1.PersistentVolume) []*corev1.Pod {
 	return users
 }
 
-func (c *attachDetach) sync(p *sim.Proc, name string) error {
+func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 	v, _ := c.volumes.Named("", name)
 	users, cause := c.usersOf(v), c.kernel.Cause()
-	var elsewhere []string // nodes that the volume is attached to
-	leaves := false        // whether the volume is being detached from one of those nodes
+	var attachedNodes []string // nodes that the volume is attached to
+	detaching := false         // whether the volume is being detached from one of those nodes
 	for _, a := range c.byVolume.Get(name) {
 		if a.DeletionTimestamp != nil {
-			leaves, elsewhere = true, append(elsewhere, a.Spec.NodeName)
+			detaching, attachedNodes = true, append(attachedNodes, a.Spec.NodeName)
 			continue
 		}
 		if slices.ContainsFunc(users, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Spec.NodeName }) {
-			delete(c.detaching, a.Name)
-			elsewhere = append(elsewhere, a.Spec.NodeName)
+			delete(c.detachRequestedAt, a.Name)
+			attachedNodes = append(attachedNodes, a.Spec.NodeName)
 			continue
 		}
 		if !c.mayDetach(name, a) {
-			elsewhere = append(elsewhere, a.Spec.NodeName)
+			attachedNodes = append(attachedNodes, a.Spec.NodeName)
 			continue
 		}
-		if c.waits[a.Name] != 0 { // attribute the following writes to the delayed detach
+		if c.detachWaitEvents[a.Name] != 0 { // attribute the following writes to the delayed detach
 			cause = c.kernel.Cause()
 		}
 		p.Because(cause)
@@ -173,15 +173,15 @@ func (c *attachDetach) sync(p *sim.Proc, name string) error {
 			api.DeleteOptions{}); err != nil && !api.IsNotFound(err) {
 			return err
 		}
-		leaves, elsewhere = true, append(elsewhere, a.Spec.NodeName)
+		detaching, attachedNodes = true, append(attachedNodes, a.Spec.NodeName)
 	}
 	for _, pod := range users {
-		if slices.Contains(elsewhere, pod.Spec.NodeName) {
+		if slices.Contains(attachedNodes, pod.Spec.NodeName) {
 			continue
 		}
-		if len(elsewhere) > 0 && !sharedVolume(v) && !c.kernel.Broken("exclusive attachment") {
-			if !leaves { // no error is reported while an operation is pending (reconciler.go attachVolumes)
-				c.refuse(p, pod, v, users)
+		if len(attachedNodes) > 0 && !isMultiAttachAllowed(v) && !c.kernel.Broken("exclusive attachment") {
+			if !detaching { // no error is reported while an operation is pending (reconciler.go attachVolumes)
+				c.reportMultiAttachError(p, pod, v, users)
 			}
 			continue
 		}
@@ -189,14 +189,14 @@ func (c *attachDetach) sync(p *sim.Proc, name string) error {
 		if err := c.attach(p, pod, v); err != nil {
 			return err
 		}
-		elsewhere = append(elsewhere, pod.Spec.NodeName)
+		attachedNodes = append(attachedNodes, pod.Spec.NodeName)
 	}
 	return nil
 }
 
 // isMultiAttachAllowed reports whether v can be attached to several nodes at once (pkg/volume/util
 // IsMultiAttachAllowed).
-func sharedVolume(v *corev1.PersistentVolume) bool {
+func isMultiAttachAllowed(v *corev1.PersistentVolume) bool {
 	return len(v.Spec.AccessModes) == 0 || slices.ContainsFunc(v.Spec.AccessModes,
 		func(m corev1.PersistentVolumeAccessMode) bool {
 			return m == corev1.ReadWriteMany || m == corev1.ReadOnlyMany
@@ -205,11 +205,11 @@ func sharedVolume(v *corev1.PersistentVolume) bool {
 
 // mayDetach reports whether an unneeded attachment can be detached now. If not, it requeues the volume for when the
 // wait expires.
-func (c *attachDetach) mayDetach(volume string, a *storagev1.VolumeAttachment) bool {
-	since, known := c.detaching[a.Name]
+func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAttachment) bool {
+	since, known := c.detachRequestedAt[a.Name]
 	if !known {
 		since = c.kernel.Now()
-		c.detaching[a.Name] = since
+		c.detachRequestedAt[a.Name] = since
 	}
 	node, exists := c.nodes.Named("", a.Spec.NodeName)
 	if exists && (isNodeReady(node) || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
@@ -218,25 +218,25 @@ func (c *attachDetach) mayDetach(volume string, a *storagev1.VolumeAttachment) b
 		return true
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
-	event := sim.Event{Level: sim.Story, Object: "persistentvolume/" + volume, Related: nodeObject(a.Spec.NodeName),
+	event := sim.Event{Level: sim.Story, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
 		Wait: maxWaitForUnmount, Setting: "maxWaitForUnmountDuration"}
 	if left >= 0 {
 		event.Reason = "DetachWaits"
-		if c.waits[a.Name] == 0 {
-			c.waits[a.Name] = c.scope.Emit(event)
+		if c.detachWaitEvents[a.Name] == 0 {
+			c.detachWaitEvents[a.Name] = c.scope.Emit(event)
 		}
 		c.queue.AddAfter(volume, left+1)
 		return false
 	}
 	event.Reason = "ForceDetach"
-	event.Since = c.waits[a.Name]
-	event.Cause = c.waits[a.Name]
+	event.Since = c.detachWaitEvents[a.Name]
+	event.Cause = c.detachWaitEvents[a.Name]
 	c.emit(event)
 	return true
 }
 
 // attach creates a VolumeAttachment for v on the pod's node (pkg/volume/csi/csi_attacher.go Attach).
-func (c *attachDetach) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume) error {
+func (c *attachDetachController) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume) error {
 	driver := "kubernetes.io/no-driver"
 	if v.Spec.CSI != nil {
 		driver = v.Spec.CSI.Driver
@@ -251,7 +251,7 @@ func (c *attachDetach) attach(p *sim.Proc, pod *corev1.Pod, v *corev1.Persistent
 }
 
 // recordAttached records a SuccessfulAttachVolume Event for each pod that uses the volume on the attachment's node.
-func (c *attachDetach) attached(a *storagev1.VolumeAttachment) {
+func (c *attachDetachController) recordAttached(a *storagev1.VolumeAttachment) {
 	if a.Spec.Source.PersistentVolumeName == nil {
 		return
 	}
@@ -261,7 +261,7 @@ func (c *attachDetach) attached(a *storagev1.VolumeAttachment) {
 			continue
 		}
 		trace := sim.Event{Level: sim.Detail}
-		if _, waited := c.refused[string(pod.UID)]; waited {
+		if _, waited := c.blockedPods[string(pod.UID)]; waited {
 			trace.Level = sim.Story
 		}
 		c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "SuccessfulAttachVolume",
@@ -270,15 +270,15 @@ func (c *attachDetach) attached(a *storagev1.VolumeAttachment) {
 }
 
 // reportMultiAttachError records, once per pod, that the pod's volume is attached to another node.
-func (c *attachDetach) refuse(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume, users []*corev1.Pod) {
+func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1.Pod, v *corev1.PersistentVolume, users []*corev1.Pod) {
 	wait := sim.EventID(0) // trace event of the delayed detach from the old node
 	for _, a := range c.byVolume.Get(v.Name) {
-		wait = max(wait, c.waits[a.Name])
+		wait = max(wait, c.detachWaitEvents[a.Name])
 	}
-	told, known := c.refused[string(pod.UID)]
-	c.refused[string(pod.UID)] = wait
+	reported, known := c.blockedPods[string(pod.UID)]
+	c.blockedPods[string(pod.UID)] = wait
 	if known {
-		if told != wait {
+		if reported != wait {
 			p.Because(wait)
 			c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "VolumeWaits", Object: api.EventName(pod),
 				Related: "persistentvolume/" + v.Name, Setting: "maxWaitForUnmountDuration", Wait: maxWaitForUnmount,

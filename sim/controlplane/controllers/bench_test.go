@@ -21,32 +21,32 @@ import (
 )
 
 // fixture is a test setup with a controller manager, a fake API server, and fake kubelets that only renew their Leases.
-type bench struct {
-	t       *testing.T
-	kernel  *sim.Kernel
-	server  *fakeapi.Server
-	dc      *hardware.Datacenter
-	release *api.Release
-	options *Options
-	kubelet map[string]*sim.Scope
-	renewed map[string]time.Duration
-	process *hardware.Process
+type fixture struct {
+	t           *testing.T
+	kernel      *sim.Kernel
+	server      *fakeapi.Server
+	dc          *hardware.Datacenter
+	release     *api.Release
+	options     *Options
+	kubelet     map[string]*sim.Scope
+	lastRenewal map[string]time.Duration
+	process     *hardware.Process
 }
 
-func newBench(t *testing.T, seed uint64, version string) *bench {
+func newFixture(t *testing.T, seed uint64, version string) *fixture {
 	k := sim.New(seed)
-	k.Break(thorough.Without())
+	k.Break(thorough.BrokenMechanism())
 	t.Cleanup(k.Close)
 	release, err := api.ParseRelease(version)
 	require.NoError(t, err)
-	b := &bench{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}), release: release,
-		options: newOptions(release), kubelet: map[string]*sim.Scope{}, renewed: map[string]time.Duration{}}
+	b := &fixture{t: t, kernel: k, server: fakeapi.New(k), dc: hardware.New(k, hardware.NetworkConfig{}), release: release,
+		options: newOptions(release), kubelet: map[string]*sim.Scope{}, lastRenewal: map[string]time.Duration{}}
 	b.dc.AddMachine(hardware.MachineSpec{Name: "cp-1"}).PowerOn()
 	return b
 }
 
 // start runs the controllers in a new process, killing the previous one if there is one.
-func (b *bench) start() {
+func (b *fixture) start() {
 	if b.process != nil {
 		b.process.Signal(hardware.SIGKILL)
 	}
@@ -56,10 +56,10 @@ func (b *bench) start() {
 	})
 }
 
-func (b *bench) at(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
+func (b *fixture) advanceTo(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(sim.Time(d))) }
 
 // addNode creates a Ready node whose kubelet renews its Lease every 10s.
-func (b *bench) addNode(name, zone string) {
+func (b *fixture) addNode(name, zone string) {
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name),
 		Labels: map[string]string{}}}
@@ -79,7 +79,7 @@ func (b *bench) addNode(name, zone string) {
 }
 
 // boot starts a node's kubelet, which posts a Ready status.
-func (b *bench) boot(name string) {
+func (b *fixture) boot(name string) {
 	if b.dc.Machine(name) == nil {
 		b.dc.AddMachine(hardware.MachineSpec{Name: name})
 	}
@@ -92,7 +92,7 @@ func (b *bench) boot(name string) {
 		p.Sleep(p.Scope().Rand(name).Between(0, 10*time.Second))
 		for {
 			now := metav1.NewMicroTime(b.kernel.Wall(b.kernel.Now()))
-			b.renewed[name] = p.Now().Duration()
+			b.lastRenewal[name] = p.Now().Duration()
 			b.server.Put(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-node-lease", Name: name},
 				Spec: coordinationv1.LeaseSpec{RenewTime: &now}})
 			p.Sleep(p.Scope().Rand(name).Jitter(10*time.Second, 40))
@@ -100,7 +100,7 @@ func (b *bench) boot(name string) {
 	})
 }
 
-func (b *bench) postReady(name string) {
+func (b *fixture) postReady(name string) {
 	node := b.node(name).DeepCopy()
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
 	for i := range node.Status.Conditions {
@@ -117,7 +117,7 @@ func (b *bench) postReady(name string) {
 }
 
 // crash powers off the named nodes and returns the trace event of the last fault.
-func (b *bench) crash(names ...string) sim.EventID {
+func (b *fixture) crash(names ...string) sim.EventID {
 	var id sim.EventID
 	for _, name := range names {
 		id = b.kernel.Root().Emit(sim.Event{Level: sim.Fault, Reason: "Crash", Object: "machine/" + name})
@@ -128,16 +128,16 @@ func (b *bench) crash(names ...string) sim.EventID {
 	return id
 }
 
-func (b *bench) node(name string) *corev1.Node {
+func (b *fixture) node(name string) *corev1.Node {
 	return b.server.Get(api.Nodes, "", name).(*corev1.Node)
 }
 
-func (b *bench) pod(name string) *corev1.Pod {
+func (b *fixture) pod(name string) *corev1.Pod {
 	pod, _ := b.server.Get(api.Pods, "default", name).(*corev1.Pod)
 	return pod
 }
 
-func (b *bench) pods() []*corev1.Pod {
+func (b *fixture) pods() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, obj := range b.server.List(api.Pods) {
 		pods = append(pods, obj.(*corev1.Pod))
@@ -145,12 +145,12 @@ func (b *bench) pods() []*corev1.Pod {
 	return pods
 }
 
-func ready(node *corev1.Node) corev1.ConditionStatus {
+func readyStatus(node *corev1.Node) corev1.ConditionStatus {
 	return nodeCondition(node, corev1.NodeReady).Status
 }
 
 // addPod creates a Running, Ready pod that tolerates not-ready and unreachable nodes for 300s.
-func (b *bench) addPod(name, node string) *corev1.Pod {
+func (b *fixture) addPod(name, node string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: node, Tolerations: defaultTolerations()}}
 	b.makeReady(pod)
@@ -167,7 +167,7 @@ func defaultTolerations() []corev1.Toleration {
 			TolerationSeconds: &five}}
 }
 
-func (b *bench) makeReady(pod *corev1.Pod) {
+func (b *fixture) makeReady(pod *corev1.Pod) {
 	pod.Status.Phase = corev1.PodRunning
 	setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionTrue,
 		LastTransitionTime: metav1.NewTime(b.kernel.Wall(b.kernel.Now()))})
@@ -175,7 +175,7 @@ func (b *bench) makeReady(pod *corev1.Pod) {
 
 // runNewPods acts as scheduler and kubelets. Every 500ms, it binds unscheduled pods to live nodes and makes them Ready,
 // and removes terminating pods from live nodes.
-func (b *bench) runNewPods(nodes ...string) {
+func (b *fixture) runNewPods(nodes ...string) {
 	n := 0
 	b.kernel.Root().Go("world", func(p *sim.Proc) {
 		for {
@@ -198,7 +198,7 @@ func (b *bench) runNewPods(nodes ...string) {
 	})
 }
 
-func (b *bench) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
+func (b *fixture) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 	labels := map[string]string{"app": name}
 	return b.server.Put(&appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
 		Spec: appsv1.ReplicaSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -208,17 +208,17 @@ func (b *bench) addReplicaSet(name string, replicas int32) *appsv1.ReplicaSet {
 
 // runUntil advances the simulation in steps of 10ms until cond returns true, and returns the simulation time. It fails
 // the test at limit.
-func (b *bench) when(limit time.Duration, what string, cond func() bool) time.Duration {
+func (b *fixture) runUntil(limit time.Duration, what string, cond func() bool) time.Duration {
 	for !cond() {
 		next := b.kernel.Now().Duration() + 10*time.Millisecond
 		require.Less(b.t, next, limit, "%s never happened", what)
-		b.at(next)
+		b.advanceTo(next)
 	}
 	return b.kernel.Now().Duration()
 }
 
 // events returns the trace events with the given reason, oldest first.
-func (b *bench) events(reason string) []sim.Event {
+func (b *fixture) events(reason string) []sim.Event {
 	var found []sim.Event
 	for _, e := range b.kernel.Trace().Events() {
 		if e.Reason == reason {
@@ -229,14 +229,14 @@ func (b *bench) events(reason string) []sim.Event {
 }
 
 // rootCause follows the causes of e back to a fault, or to the first event in the chain.
-func (b *bench) rootCause(e sim.Event) sim.Event {
+func (b *fixture) rootCause(e sim.Event) sim.Event {
 	for e.Cause != 0 && e.Level != sim.Fault {
 		e = b.kernel.Trace().Event(e.Cause)
 	}
 	return e
 }
 
-func names(prefix string, n int) []string {
+func numberedNames(prefix string, n int) []string {
 	var all []string
 	for i := range n {
 		all = append(all, fmt.Sprintf("%s%d", prefix, i+1))

@@ -24,11 +24,11 @@ var signerNames = []string{certificatesv1.KubeAPIServerClientSignerName,
 	"kubernetes.io/legacy-unknown"}
 
 const (
-	shortestTerm     = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
-	expirationSince  = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
-	cleaningPeriod   = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
-	judgedExpiration = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
-	askedExpiration  = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
+	minCertDuration      = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
+	csrDurationMinor     = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
+	csrCleanupInterval   = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
+	decidedCSRExpiration = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
+	pendingCSRExpiration = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
 )
 
 // certificateSigner is the csrsigning controller, which issues certificates for approved CertificateSigningRequests.
@@ -74,7 +74,7 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 			Type: certificatesv1.CertificateFailed, Status: corev1.ConditionTrue, Reason: "SignerValidationFailure",
 			Message: err.Error(), LastUpdateTime: c.now()})
 	} else {
-		subject, err := hardware.ParseRequest(r.Spec.Request)
+		subject, err := hardware.ParseCertificateRequest(r.Spec.Request)
 		if err != nil {
 			return fmt.Errorf("unable to parse csr %q: %w", name, err)
 		}
@@ -88,7 +88,7 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 		}
 		next.Status.Certificate = hardware.Certificate{Subject: subject, Issuer: authority.Subject,
 			NotBefore: c.wallNow().Add(-5 * time.Minute), // backdated, as in signer.go
-			NotAfter:  c.wallNow().Add(c.term(r)).Truncate(time.Second)}.PEM()
+			NotAfter:  c.wallNow().Add(c.certDuration(r)).Truncate(time.Second)}.PEM()
 	}
 	_, err := api.UpdateStatus(p, c.client, next)
 	return err
@@ -96,11 +96,11 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 
 // certDuration returns the validity of the certificate for r: the requested duration, but at least minCertDuration and
 // at most the configured signing duration.
-func (c *certificateSigner) term(r *certificatesv1.CertificateSigningRequest) time.Duration {
-	if r.Spec.ExpirationSeconds == nil || c.release.Minor < expirationSince {
+func (c *certificateSigner) certDuration(r *certificatesv1.CertificateSigningRequest) time.Duration {
+	if r.Spec.ExpirationSeconds == nil || c.release.Minor < csrDurationMinor {
 		return c.options.SigningDuration
 	}
-	return min(max(time.Duration(*r.Spec.ExpirationSeconds)*time.Second, shortestTerm), c.options.SigningDuration)
+	return min(max(time.Duration(*r.Spec.ExpirationSeconds)*time.Second, minCertDuration), c.options.SigningDuration)
 }
 
 // checkUsages returns an error if the signer does not allow the requested key usages (signer.go
@@ -127,49 +127,49 @@ type certificateCleaner struct {
 	*manager
 	requests *controlplane.Informer[*certificatesv1.CertificateSigningRequest]
 	started  sim.Time
-	next     sim.Timer
+	timer    sim.Timer
 }
 
 func newCertificateCleaner(m *manager) *certificateCleaner {
 	c := &certificateCleaner{manager: m, started: m.kernel.Now(),
 		requests: informerFor[*certificatesv1.CertificateSigningRequest](m, api.CertificateSigningRequests)}
 	c.requests.Handle(controlplane.Handler[*certificatesv1.CertificateSigningRequest]{
-		OnAdd: func(*certificatesv1.CertificateSigningRequest) { c.wait() }})
+		OnAdd: func(*certificatesv1.CertificateSigningRequest) { c.scheduleCleanup() }})
 	return c
 }
 
 func (c *certificateCleaner) run() {}
 
 // scheduleCleanup schedules the next hourly cleanup, unless there are no requests.
-func (c *certificateCleaner) wait() {
-	if c.next.Pending() || c.requests.Len() == 0 {
+func (c *certificateCleaner) scheduleCleanup() {
+	if c.timer.Pending() || c.requests.Len() == 0 {
 		return
 	}
-	periods := c.kernel.Now().Sub(c.started)/cleaningPeriod + 1
-	c.next = c.scope.At(c.started.Add(periods*cleaningPeriod), "csr-cleaner", func() {
-		c.scope.Begin("csr-cleaner", func(p *sim.Proc) {
+	periods := c.kernel.Now().Sub(c.started)/csrCleanupInterval + 1
+	c.timer = c.scope.At(c.started.Add(periods*csrCleanupInterval), "csr-cleaner", func() {
+		c.scope.GoInline("csr-cleaner", func(p *sim.Proc) {
 			for _, r := range c.requests.List() {
-				if c.isOld(r) {
+				if c.isExpired(r) {
 					_ = api.DeleteObject[*certificatesv1.CertificateSigningRequest](p, c.client, api.KeyOf(r),
 						api.DeleteOptions{}) // a failed deletion is retried in an hour
 				}
 			}
-			c.wait()
+			c.scheduleCleanup()
 		})
 	})
 }
 
 // isExpired reports whether r should be deleted because it was approved or denied long ago, has been pending for too
 // long, or has an expired certificate.
-func (c *certificateCleaner) isOld(r *certificatesv1.CertificateSigningRequest) bool {
+func (c *certificateCleaner) isExpired(r *certificatesv1.CertificateSigningRequest) bool {
 	now := c.wallNow()
 	if own, err := hardware.ParseCertificate(r.Status.Certificate); err == nil && now.After(own.NotAfter) {
 		return true
 	}
 	for _, condition := range r.Status.Conditions {
-		if now.After(condition.LastUpdateTime.Add(judgedExpiration)) {
+		if now.After(condition.LastUpdateTime.Add(decidedCSRExpiration)) {
 			return true
 		}
 	}
-	return len(r.Status.Conditions) == 0 && now.After(r.CreationTimestamp.Add(askedExpiration))
+	return len(r.Status.Conditions) == 0 && now.After(r.CreationTimestamp.Add(pendingCSRExpiration))
 }

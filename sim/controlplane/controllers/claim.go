@@ -22,8 +22,8 @@ type claimer[T api.Object] struct {
 	// finalizer, if set, is added to adopted objects and removed from released ones.
 	finalizer string
 
-	asked    bool // whether mayAdopt has already fetched the owner
-	standing error
+	ownerChecked bool // whether mayAdopt has already fetched the owner
+	ownerErr     error
 }
 
 // claimPods returns the matching pods of owner, after adopting matching orphans in its namespace and releasing pods
@@ -70,22 +70,22 @@ func (c *claimer[T]) claim(p *sim.Proc, objects []T) ([]T, error) {
 // mayAdopt returns an error if the owner is gone or being deleted. It queries the API server on the first call and
 // caches the result.
 func (c *claimer[T]) mayAdopt(p *sim.Proc) error {
-	if c.asked || c.kernel.Broken("check before adoption") {
-		return c.standing
+	if c.ownerChecked || c.kernel.Broken("check before adoption") {
+		return c.ownerErr
 	}
-	c.asked = true
+	c.ownerChecked = true
 	answer, err := c.client.Do(p, &api.Request{Verb: api.Get, Resource: api.ResourceOf(c.owner),
 		Namespace: c.owner.GetNamespace(), Name: c.owner.GetName()})
 	key := api.KeyOf(c.owner)
 	switch {
 	case err != nil:
-		c.standing = err
+		c.ownerErr = err
 	case answer.Object.GetUID() != c.owner.GetUID():
-		c.standing = fmt.Errorf("original %s is gone: got uid %s, wanted %s", key, answer.Object.GetUID(), c.owner.GetUID())
+		c.ownerErr = fmt.Errorf("original %s is gone: got uid %s, wanted %s", key, answer.Object.GetUID(), c.owner.GetUID())
 	case answer.Object.GetDeletionTimestamp() != nil:
-		c.standing = fmt.Errorf("%s has just been deleted", key)
+		c.ownerErr = fmt.Errorf("%s has just been deleted", key)
 	}
-	return c.standing
+	return c.ownerErr
 }
 
 func (c *claimer[T]) adopt(p *sim.Proc, obj T) (T, error) {

@@ -17,18 +17,18 @@ import (
 // with an aggregationRule, such as admin, edit or view, gets the rules of all the roles that it selects.
 
 func newRoleAggregation(m *manager) controller {
-	c := newSimple(m, "clusterrole-aggregation")
-	var sums []api.Key // roles that have, or once had, an aggregationRule
+	c := newSimpleController(m, "clusterrole-aggregation")
+	var aggregated []api.Key // roles that have, or once had, an aggregationRule
 	roles := c.watch(api.ClusterRoles, func(obj api.Object) {
-		if obj.(*rbacv1.ClusterRole).AggregationRule != nil && !slices.Contains(sums, api.KeyOf(obj)) {
-			sums = append(sums, api.KeyOf(obj))
+		if obj.(*rbacv1.ClusterRole).AggregationRule != nil && !slices.Contains(aggregated, api.KeyOf(obj)) {
+			aggregated = append(aggregated, api.KeyOf(obj))
 		}
-		for _, key := range sums {
+		for _, key := range aggregated {
 			c.queue.Add(key)
 		}
 	})
 	c.sync = func(p *sim.Proc, key api.Key) error {
-		sum := cached[*rbacv1.ClusterRole](roles, "", key.Name)
+		sum := getCached[*rbacv1.ClusterRole](roles, "", key.Name)
 		if sum == nil || sum.AggregationRule == nil {
 			return nil
 		}
@@ -49,15 +49,15 @@ func sameRule(a, b rbacv1.PolicyRule) bool {
 }
 
 // aggregatedRules returns the deduplicated rules of the roles that role selects, ordered by role name.
-func aggregatedRules(sum *rbacv1.ClusterRole, roles countable) (rules []rbacv1.PolicyRule, err error) {
-	for i := range sum.AggregationRule.ClusterRoleSelectors {
-		selector, err := metav1.LabelSelectorAsSelector(&sum.AggregationRule.ClusterRoleSelectors[i])
+func aggregatedRules(role *rbacv1.ClusterRole, roles listerInformer) (rules []rbacv1.PolicyRule, err error) {
+	for i := range role.AggregationRule.ClusterRoleSelectors {
+		selector, err := metav1.LabelSelectorAsSelector(&role.AggregationRule.ClusterRoleSelectors[i])
 		if err != nil {
 			return nil, err
 		}
 		var parts []*rbacv1.ClusterRole
 		roles.EachAny(func(obj api.Object) {
-			if obj.GetName() != sum.Name && selector.Matches(labels.Set(obj.GetLabels())) {
+			if obj.GetName() != role.Name && selector.Matches(labels.Set(obj.GetLabels())) {
 				parts = append(parts, obj.(*rbacv1.ClusterRole))
 			}
 		})

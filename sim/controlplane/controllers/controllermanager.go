@@ -46,23 +46,23 @@ type manager struct {
 type sharedInformers struct {
 	client  api.Client
 	byType  map[*api.Resource]any
-	inOrder []starter
+	inOrder []startableInformer
 }
 
-type starter interface {
+type startableInformer interface {
 	controlplane.Syncer
 	Start()
 }
 
 // View is the state that a kube-controller-manager exposes to observers (hardware.Process.View).
 type View struct {
-	Elector *controlplane.LeaderElector // nil if leader election is disabled or has not started
-	Alone   bool                        // the controllers run without leader election
+	Elector          *controlplane.LeaderElector // nil if leader election is disabled or has not started
+	ElectionDisabled bool                        // the controllers run without leader election
 }
 
 // IsLeader reports whether the process is running its controllers, either because it believes it is the leader or
 // because leader election is disabled.
-func (v *View) IsLeader() bool { return v.Alone || v.Elector != nil && v.Elector.Leading() }
+func (v *View) IsLeader() bool { return v.ElectionDisabled || v.Elector != nil && v.Elector.Leading() }
 
 // health is the check behind /healthz.
 func (v *View) health() error {
@@ -126,11 +126,11 @@ func Main(p *hardware.Process, argv []string, version string) {
 		health.Serve()
 		manager := newManager(p, client, release, options)
 		if !release.ManagerReleasesLock {
-			start(proc, manager, run)
+			runWithLeaderElection(proc, manager, run)
 			return
 		}
 		manager.handleSIGTERM(run)
-		manager.scope.Go("kube-controller-manager", func(proc *sim.Proc) { start(proc, manager, run) })
+		manager.scope.Go("kube-controller-manager", func(proc *sim.Proc) { runWithLeaderElection(proc, manager, run) })
 	})
 }
 
@@ -139,7 +139,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 func (m *manager) handleSIGTERM(view *View) {
 	m.scope = m.process.Scope().Child("controllers")
 	m.options.LeaderElection.ReleaseOnCancel = true
-	exit := func() { m.process.Exit(0, m.release.ManagerLostExit.Why) }
+	exit := func() { m.process.Exit(0, m.release.ManagerLostExit.Message) }
 	m.process.OnTerm(func() {
 		m.process.OnTerm(func() { m.process.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
 		m.scope.Kill("SIGTERM")
@@ -170,10 +170,10 @@ func clientConfig(p *hardware.Process, o *Options) (controlplane.ClientConfig, e
 
 // runWithLeaderElection acquires the lock and runs the controllers while it is held. The process exits if it loses the
 // lock.
-func start(p *sim.Proc, m *manager, view *View) {
+func runWithLeaderElection(p *sim.Proc, m *manager, view *View) {
 	election := &m.options.LeaderElection
 	if !election.Enabled {
-		view.Alone = true
+		view.ElectionDisabled = true
 		m.process.Changed()
 		m.runControllers(p)
 		return
@@ -195,7 +195,7 @@ func start(p *sim.Proc, m *manager, view *View) {
 	if m.release.ManagerReleasesLock {
 		lost.Code = 0 // upstream's Run returns without an error
 	}
-	m.process.Exit(lost.Code, lost.Why)
+	m.process.Exit(lost.Code, lost.Message)
 }
 
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
@@ -260,7 +260,7 @@ func (m *manager) whenSynced(name string, fn func(p *sim.Proc), informers ...con
 
 // recorder returns an event recorder whose Events name component as their source.
 func (m *manager) recorder(component string) *controlplane.Recorder {
-	return controlplane.NewRecorder(m.client, component).On("", m.process.Machine().Clock().Now)
+	return controlplane.NewRecorder(m.client, component).WithHost("", m.process.Machine().Clock().Now)
 }
 
 // now returns the machine's wall clock time, truncated to seconds like API timestamps.
@@ -269,7 +269,7 @@ func (m *manager) now() metav1.Time {
 }
 
 // setCause makes the write that produced obj the current trace cause.
-func (m *manager) because(obj api.Object) { m.kernel.Because(api.CauseOf(m.kernel, obj)) }
+func (m *manager) setCause(obj api.Object) { m.kernel.Because(api.CauseOf(m.kernel, obj)) }
 
 // emit emits a trace event and makes it the current cause.
 func (m *manager) emit(e sim.Event) sim.EventID {
@@ -279,7 +279,7 @@ func (m *manager) emit(e sim.Event) sim.EventID {
 }
 
 // formatSeconds formats d in seconds with at most one decimal place, e.g. "53.1 s" or "50 s".
-func seconds(d time.Duration) string {
+func formatSeconds(d time.Duration) string {
 	tenths := int64(d.Round(100*time.Millisecond) / (100 * time.Millisecond))
 	if tenths%10 == 0 {
 		return fmt.Sprintf("%d s", tenths/10)

@@ -20,17 +20,17 @@ import (
 
 // Models kube-controller-manager's CronJob controller (pkg/controller/cronjob, v1.36): one Job per scheduled time
 // according to the local clock, concurrencyPolicy, startingDeadlineSeconds and history limits, as well as the older
-// controller, which polls every 10s (K@1.20). Leaves out: time zones other than UTC.
+// controller, which polls every 10s (v1.20). Leaves out: time zones other than UTC.
 
 const (
 	// nextScheduleDelta is added to requeue delays to allow for clock skew (pkg/controller/cronjob).
-	cronDelta = 100 * time.Millisecond
+	nextScheduleDelta = 100 * time.Millisecond
 	// legacyCronPeriod is the poll interval of the old CronJob controller
-	// (K@1.20:pkg/controller/cronjob/cronjob_controller.go Run).
-	oldCronPeriod = 10 * time.Second
+	// (v1.20 pkg/controller/cronjob/cronjob_controller.go Run).
+	legacyCronPeriod = 10 * time.Second
 	// maxMissedSchedules is the number of missed start times above which the controller warns
 	// (pkg/controller/cronjob/utils.go mostRecentScheduleTime).
-	manyMissed = 100
+	maxMissedSchedules = 100
 )
 
 // cronJobController creates the Jobs of CronJobs on schedule.
@@ -67,7 +67,7 @@ func newCronJobController(m *manager) *cronJobController {
 		OnDelete: func(job *batchv1.Job, _ bool) { queue(job) }})
 	jm.cronJobs.Handle(controlplane.Handler[*batchv1.CronJob]{
 		OnAdd:    func(cj *batchv1.CronJob) { jm.queue.Add(api.KeyOf(cj)) },
-		OnUpdate: jm.updated,
+		OnUpdate: jm.updateCronJob,
 		OnDelete: func(cj *batchv1.CronJob, _ bool) { jm.queue.Add(api.KeyOf(cj)) },
 	})
 	return jm
@@ -83,7 +83,7 @@ func (jm *cronJobController) run() {
 				jm.queue.AddRateLimited(key)
 			case after > 0:
 				jm.queue.Forget(key)
-				jm.queue.AddAfter(key, jm.look(after))
+				jm.queue.AddAfter(key, jm.requeueDelay(after))
 			}
 		})
 	}, jm.jobs, jm.cronJobs)
@@ -91,20 +91,20 @@ func (jm *cronJobController) run() {
 
 // requeueDelay returns the delay before syncing a CronJob that is due in d. Releases that poll round it up to the next
 // poll.
-func (jm *cronJobController) look(d time.Duration) time.Duration {
+func (jm *cronJobController) requeueDelay(d time.Duration) time.Duration {
 	if jm.release.CronJobsQueued {
 		return d
 	}
 	since := jm.kernel.Now().Sub(jm.started)
-	return (since+d+oldCronPeriod-1)/oldCronPeriod*oldCronPeriod - since
+	return (since+d+legacyCronPeriod-1)/legacyCronPeriod*legacyCronPeriod - since
 }
 
 // updateCronJob queues a changed CronJob. If its schedule changed, it is queued for the next scheduled time instead.
-func (jm *cronJobController) updated(old, cj *batchv1.CronJob) {
+func (jm *cronJobController) updateCronJob(old, cj *batchv1.CronJob) {
 	if old.Spec.Schedule == cj.Spec.Schedule {
 		jm.queue.Add(api.KeyOf(cj))
 	} else if schedule, err := cron.ParseStandard(cj.Spec.Schedule); err == nil {
-		jm.queue.AddAfter(api.KeyOf(cj), jm.look(untilNext(cj, jm.wallNow(), schedule)))
+		jm.queue.AddAfter(api.KeyOf(cj), jm.requeueDelay(untilNextSchedule(cj, jm.wallNow(), schedule)))
 	}
 }
 
@@ -113,10 +113,10 @@ func (m *manager) wallNow() time.Time { return m.process.Machine().Clock().Now()
 // cronSync holds the state of one sync of a CronJob.
 type cronSync struct {
 	*cronJobController
-	cj      *batchv1.CronJob // a private copy of the CronJob
-	jobs    []*batchv1.Job
-	cause   sim.EventID
-	changed bool // whether the status must be written
+	cj            *batchv1.CronJob // a private copy of the CronJob
+	jobs          []*batchv1.Job
+	cause         sim.EventID
+	statusChanged bool // whether the status must be written
 }
 
 // sync reconciles a CronJob and returns the delay until its next sync, or 0 if it need not be requeued.
@@ -130,7 +130,7 @@ func (jm *cronJobController) sync(p *sim.Proc, key api.Key) (time.Duration, erro
 	slices.SortFunc(s.jobs, compareStart)
 	s.cleanUp(p)
 	after, err := s.run(p)
-	if s.changed {
+	if s.statusChanged {
 		jm.kernel.Because(s.cause)
 		if _, failed := api.UpdateStatus(p, jm.client, s.cj); failed != nil {
 			return 0, failed
@@ -169,18 +169,18 @@ func (s *cronSync) cleanUp(p *sim.Proc) {
 		}
 		var finished []*batchv1.Job
 		for _, job := range s.jobs {
-			if jobIs(job, history.of) {
+			if hasJobCondition(job, history.of) {
 				finished = append(finished, job)
 			}
 		}
 		for _, job := range finished[:max(len(finished)-int(*history.limit), 0)] {
-			s.delete(p, job.Name, job.UID)
+			s.deleteJob(p, job.Name, job.UID)
 		}
 	}
 }
 
 // deleteJob deletes a Job and its pods and reports whether it succeeded.
-func (s *cronSync) delete(p *sim.Proc, name string, uid types.UID) bool {
+func (s *cronSync) deleteJob(p *sim.Proc, name string, uid types.UID) bool {
 	background := metav1.DeletePropagationBackground
 	p.Because(s.cause)
 	err := api.DeleteObject[*batchv1.Job](p, s.client, api.Key{Namespace: s.cj.Namespace, Name: name},
@@ -189,17 +189,17 @@ func (s *cronSync) delete(p *sim.Proc, name string, uid types.UID) bool {
 		s.record(corev1.EventTypeWarning, "FailedDelete", "Deleted job: %v", err)
 		return false
 	}
-	s.forget(uid)
+	s.removeActive(uid)
 	s.record(corev1.EventTypeNormal, "SuccessfulDelete", "Deleted job %v", name)
 	return true
 }
 
 // removeActive removes a Job from the CronJob's status.active.
-func (s *cronSync) forget(uid types.UID) {
+func (s *cronSync) removeActive(uid types.UID) {
 	s.cj.Status.Active = slices.DeleteFunc(s.cj.Status.Active, func(ref corev1.ObjectReference) bool {
 		return ref.UID == uid
 	})
-	s.changed = true
+	s.statusChanged = true
 }
 
 func isActiveJob(cj *batchv1.CronJob, uid types.UID) bool {
@@ -207,7 +207,7 @@ func isActiveJob(cj *batchv1.CronJob, uid types.UID) bool {
 }
 
 // reconcileActive updates the CronJob's status to match the Jobs that exist.
-func (s *cronSync) look(p *sim.Proc) error {
+func (s *cronSync) reconcileActive(p *sim.Proc) error {
 	there := map[types.UID]bool{}
 	for _, job := range s.jobs {
 		there[job.UID] = true
@@ -226,16 +226,16 @@ func (s *cronSync) look(p *sim.Proc) error {
 				job.Name)
 		case jobFinished(job) && active:
 			condition := batchv1.JobComplete
-			if !jobIs(job, condition) {
+			if !hasJobCondition(job, condition) {
 				condition = batchv1.JobFailed
 			}
-			s.forget(job.UID)
-			s.because(job)
+			s.removeActive(job.UID)
+			s.setCause(job)
 			s.record(corev1.EventTypeNormal, "SawCompletedJob", "Saw completed job: %s, condition: %v", job.Name, condition)
 		}
 		last, done := s.cj.Status.LastSuccessfulTime, job.Status.CompletionTime
-		if jobIs(job, batchv1.JobComplete) && done != nil && (last == nil || done.After(last.Time)) {
-			s.cj.Status.LastSuccessfulTime, s.changed = done, true
+		if hasJobCondition(job, batchv1.JobComplete) && done != nil && (last == nil || done.After(last.Time)) {
+			s.cj.Status.LastSuccessfulTime, s.statusChanged = done, true
 		}
 	}
 	for _, ref := range slices.Clone(s.cj.Status.Active) {
@@ -245,7 +245,7 @@ func (s *cronSync) look(p *sim.Proc) error {
 		_, err := api.GetObject[*batchv1.Job](p, s.client, ref.Namespace, ref.Name)
 		if api.IsNotFound(err) {
 			s.record(corev1.EventTypeNormal, "MissingJob", "Active job went missing: %v", ref.Name)
-			s.forget(ref.UID)
+			s.removeActive(ref.UID)
 		} else if err != nil {
 			return err
 		}
@@ -255,7 +255,7 @@ func (s *cronSync) look(p *sim.Proc) error {
 
 // run creates a Job if one is due, and returns the delay until the next scheduled time.
 func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
-	if err := s.look(p); err != nil {
+	if err := s.reconcileActive(p); err != nil {
 		return 0, err
 	}
 	if s.cj.DeletionTimestamp != nil || s.cj.Spec.Suspend != nil && *s.cj.Spec.Suspend {
@@ -272,9 +272,9 @@ func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
 		s.record(corev1.EventTypeWarning, "InvalidSchedule", "invalid schedule: %s : %s", s.cj.Spec.Schedule, err)
 		return 0, nil
 	}
-	next := untilNext(s.cj, now, schedule)
+	next := untilNextSchedule(s.cj, now, schedule)
 	at, deadline := missed.last, s.cj.Spec.StartingDeadlineSeconds
-	if missed.count > manyMissed && !at.IsZero() {
+	if missed.count > maxMissedSchedules && !at.IsZero() {
 		s.record(corev1.EventTypeWarning, "TooManyMissedTimes", "too many missed start times. Set or decrease "+
 			".spec.startingDeadlineSeconds or check clock skew")
 	}
@@ -294,7 +294,7 @@ func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
 		return next, nil
 	case s.cj.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent:
 		for _, ref := range slices.Clone(s.cj.Status.Active) {
-			if !s.delete(p, ref.Name, ref.UID) {
+			if !s.deleteJob(p, ref.Name, ref.UID) {
 				return 0, fmt.Errorf("could not replace job %s/%s", ref.Namespace, ref.Name)
 			}
 		}
@@ -302,7 +302,7 @@ func (s *cronSync) run(p *sim.Proc) (time.Duration, error) {
 	if created, err := s.create(p, at); !created || err != nil {
 		return 0, err
 	}
-	return untilNext(s.cj, now, schedule), nil
+	return untilNextSchedule(s.cj, now, schedule), nil
 }
 
 // jobName returns the name of the Job for a scheduled time. The name is deterministic, so that no scheduled time gets
@@ -319,7 +319,7 @@ func (s *cronSync) jobName(at time.Time) string {
 func (s *cronSync) create(p *sim.Proc, at time.Time) (bool, error) {
 	template := s.cj.Spec.JobTemplate.DeepCopy()
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: s.cj.Namespace, Name: s.jobName(at),
-		Labels: template.Labels, Annotations: ownAnnotations(template.Annotations),
+		Labels: template.Labels, Annotations: cloneStringMap(template.Annotations),
 		OwnerReferences: []metav1.OwnerReference{*ownerReference(s.cj)}}, Spec: template.Spec}
 	if s.release.CronJobScheduledTime {
 		job.Annotations[batchv1.CronJobScheduledTimestampAnnotation] = at.Format(time.RFC3339)
@@ -339,11 +339,11 @@ func (s *cronSync) create(p *sim.Proc, at time.Time) (bool, error) {
 		s.record(corev1.EventTypeWarning, "FailedCreate", "Error creating job: %v", err)
 		return false, err
 	default:
-		s.because(made)
+		s.setCause(made)
 		s.record(corev1.EventTypeNormal, "SuccessfulCreate", "Created job %v", name)
 	}
 	s.cj.Status.Active = append(s.cj.Status.Active, corev1.ObjectReference{Kind: "Job", APIVersion: "batch/v1",
 		Namespace: made.Namespace, Name: made.Name, UID: made.UID, ResourceVersion: made.ResourceVersion})
-	s.cj.Status.LastScheduleTime, s.changed = &metav1.Time{Time: at}, true
+	s.cj.Status.LastScheduleTime, s.statusChanged = &metav1.Time{Time: at}, true
 	return true, nil
 }

@@ -54,7 +54,7 @@ func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, dea
 
 // untilNextSchedule returns the delay from now until cj must be synced for its next scheduled time
 // (nextScheduleTimeDuration).
-func untilNext(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule) time.Duration {
+func untilNextSchedule(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule) time.Duration {
 	m, err := missedTimes(cj, now, schedule, false)
 	from := m.last
 	switch {
@@ -65,5 +65,5 @@ func untilNext(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule) time.
 	case from.IsZero():
 		from = now
 	}
-	return schedule.Next(from).Add(cronDelta).Sub(now)
+	return schedule.Next(from).Add(nextScheduleDelta).Sub(now)
 }

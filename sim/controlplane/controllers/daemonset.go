@@ -164,7 +164,7 @@ func (dsc *daemonSetController) updatePod(old, pod *corev1.Pod) {
 	}
 	ds := dsc.ownerOf(pod)
 	if ds == nil {
-		if controllerOf(pod) == nil && relabelledOrReleased(old, pod) {
+		if controllerOf(pod) == nil && relabeledOrReleased(old, pod) {
 			dsc.enqueueMatching(pod)
 		}
 		return
@@ -218,7 +218,7 @@ func shouldRunDaemonPod(node *corev1.Node, ds *appsv1.DaemonSet) (run, stay bool
 	tolerations := daemonTolerations(spec)
 	for i := range node.Spec.Taints {
 		taint := &node.Spec.Taints[i]
-		if taint.Effect == corev1.TaintEffectPreferNoSchedule || api.Tolerating(tolerations, taint) != nil {
+		if taint.Effect == corev1.TaintEffectPreferNoSchedule || api.FindToleration(tolerations, taint) != nil {
 			continue
 		}
 		run = false
@@ -265,7 +265,7 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 func (dsc *daemonSetController) podsByTarget(ds *appsv1.DaemonSet) map[string][]*corev1.Pod {
 	byNode := map[string][]*corev1.Pod{}
 	for _, pod := range dsc.podsByOwner.Get(string(ds.UID)) {
-		if isTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetForgetsEnded {
+		if isTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetIgnoresTerminal {
 			continue // the pod has terminated and is only awaiting removal
 		}
 		name := targetNode(pod)
@@ -306,9 +306,9 @@ func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash s
 		case run && len(pods) == 0:
 			needing = append(needing, node.Name)
 		case stay:
-			excess, none := dsc.excess(ds, node.Name, pods, hash)
+			excess, none := dsc.excessPods(ds, node.Name, pods, hash)
 			victims = append(victims, excess...)
-			if none && run && dsc.surges(ds) {
+			if none && run && dsc.allowsSurge(ds) {
 				needing = append(needing, node.Name)
 			}
 		default:
@@ -333,7 +333,7 @@ func (dsc *daemonSetController) manage(p *sim.Proc, ds *appsv1.DaemonSet, hash s
 
 // excessPods returns the daemon pods to delete from a node: terminated pods (subject to backoff), and all running pods
 // except the oldest or those that a surge needs. none reports whether the node has no running or pending pod.
-func (dsc *daemonSetController) excess(ds *appsv1.DaemonSet, node string, pods []*corev1.Pod,
+func (dsc *daemonSetController) excessPods(ds *appsv1.DaemonSet, node string, pods []*corev1.Pod,
 	hash string) (victims []*corev1.Pod, none bool) {
 	var running []*corev1.Pod
 	for _, pod := range pods {
@@ -356,9 +356,9 @@ func (dsc *daemonSetController) excess(ds *appsv1.DaemonSet, node string, pods [
 		}
 	}
 	if len(running) > 1 {
-		slices.SortStableFunc(running, byPlaceAndAge)
-		if dsc.surges(ds) {
-			return append(victims, dsc.notSurging(ds, running, hash)...), false
+		slices.SortStableFunc(running, byScheduledThenAge)
+		if dsc.allowsSurge(ds) {
+			return append(victims, dsc.excessSurgePods(ds, running, hash)...), false
 		}
 		victims = append(victims, running[1:]...)
 	}

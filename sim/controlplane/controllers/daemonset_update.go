@@ -16,7 +16,7 @@ import (
 // over a map.
 
 // allowsSurge reports whether a rolling update of ds creates new pods before it deletes the old ones.
-func (dsc *daemonSetController) surges(ds *appsv1.DaemonSet) bool {
+func (dsc *daemonSetController) allowsSurge(ds *appsv1.DaemonSet) bool {
 	return dsc.maxSurge(ds, 1) > 0
 }
 
@@ -26,17 +26,17 @@ func (dsc *daemonSetController) maxSurge(ds *appsv1.DaemonSet, desired int32) in
 		!dsc.release.DaemonSetMaxSurge {
 		return 0
 	}
-	return scaled(update.MaxSurge, desired, true)
+	return scaledValue(update.MaxSurge, desired, true)
 }
 
 // updateLimits returns the DaemonSet's maxSurge and maxUnavailable as absolute numbers.
-func (dsc *daemonSetController) limits(ds *appsv1.DaemonSet, desired int32) (surge, unavailable int32) {
+func (dsc *daemonSetController) updateLimits(ds *appsv1.DaemonSet, desired int32) (surge, unavailable int32) {
 	one := intOrPercent("1") // the default maxUnavailable (pkg/apis/apps/v1/defaults.go)
 	limit := &one
 	if update := ds.Spec.UpdateStrategy.RollingUpdate; update != nil && update.MaxUnavailable != nil {
 		limit = update.MaxUnavailable
 	}
-	surge, unavailable = dsc.maxSurge(ds, desired), scaled(limit, desired, true)
+	surge, unavailable = dsc.maxSurge(ds, desired), scaledValue(limit, desired, true)
 	if desired > 0 && surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}
@@ -45,7 +45,7 @@ func (dsc *daemonSetController) limits(ds *appsv1.DaemonSet, desired int32) (sur
 
 // byScheduledThenAge sorts scheduled pods before unscheduled ones, then older before newer
 // (podByCreationTimestampAndPhase).
-func byPlaceAndAge(a, b *corev1.Pod) int {
+func byScheduledThenAge(a, b *corev1.Pod) int {
 	switch {
 	case (a.Spec.NodeName != "") != (b.Spec.NodeName != ""):
 		return boolFirst(a.Spec.NodeName != "")
@@ -61,7 +61,7 @@ func hasHash(pod *corev1.Pod, hash string) bool {
 
 // excessSurgePods returns the running pods of a node that a surge update does not need. At most one new and one old pod
 // are kept. If both exist, the old pod is deleted once it is not ready or the new pod is available.
-func (dsc *daemonSetController) notSurging(ds *appsv1.DaemonSet, running []*corev1.Pod, hash string) []*corev1.Pod {
+func (dsc *daemonSetController) excessSurgePods(ds *appsv1.DaemonSet, running []*corev1.Pod, hash string) []*corev1.Pod {
 	var fresh, old *corev1.Pod
 	var victims []*corev1.Pod
 	for _, pod := range running {
@@ -82,27 +82,27 @@ func (dsc *daemonSetController) notSurging(ds *appsv1.DaemonSet, running []*core
 
 // daemonNode is the state of one node during a DaemonSet's rolling update.
 type daemonNode struct {
-	name       string
-	fresh, old *corev1.Pod
-	run        bool // the node should run a daemon pod
-	excess     bool // the node has more than one old pod or more than one new pod
+	name           string
+	newPod, oldPod *corev1.Pod
+	shouldRun      bool // the node should run a daemon pod
+	hasExcess      bool // the node has more than one old pod or more than one new pod
 }
 
 // nodesForUpdate returns the nodes that have or should have a pod of the DaemonSet, and the number of nodes that
 // should.
-func (dsc *daemonSetController) updateNodes(ds *appsv1.DaemonSet, hash string) (nodes []daemonNode, desired int32) {
+func (dsc *daemonSetController) nodesForUpdate(ds *appsv1.DaemonSet, hash string) (nodes []daemonNode, desired int32) {
 	byNode := dsc.podsByTarget(ds)
 	add := func(name string, run bool) {
-		n := daemonNode{name: name, run: run}
+		n := daemonNode{name: name, shouldRun: run}
 		for _, pod := range byNode[name] {
 			if pod.DeletionTimestamp != nil {
 				continue
 			}
-			slot := &n.old
+			slot := &n.oldPod
 			if hasHash(pod, hash) {
-				slot = &n.fresh
+				slot = &n.newPod
 			}
-			n.excess = n.excess || *slot != nil
+			n.hasExcess = n.hasExcess || *slot != nil
 			*slot = pod
 		}
 		nodes = append(nodes, n)
@@ -130,39 +130,39 @@ func (dsc *daemonSetController) updateNodes(ds *appsv1.DaemonSet, hash string) (
 
 // rollingUpdate replaces outdated pods within the limits of maxSurge and maxUnavailable.
 func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
-	nodes, desired := dsc.updateNodes(ds, hash)
-	surge, unavailable := dsc.limits(ds, desired)
+	nodes, desired := dsc.nodesForUpdate(ds, hash)
+	surge, unavailable := dsc.updateLimits(ds, desired)
 	switch {
 	case surge == 0 && dsc.release.Minor <= 20:
-		return dsc.syncNodes(p, ds, dsc.outdatedOld(ds, nodes, unavailable), nil, hash)
+		return dsc.syncNodes(p, ds, dsc.oldPodsToDeleteLegacy(ds, nodes, unavailable), nil, hash)
 	case surge == 0:
-		return dsc.syncNodes(p, ds, dsc.outdated(ds, nodes, unavailable), nil, hash)
+		return dsc.syncNodes(p, ds, dsc.oldPodsToDelete(ds, nodes, unavailable), nil, hash)
 	}
-	victims, needing := dsc.surge(ds, nodes, desired, surge)
+	victims, needing := dsc.planSurge(ds, nodes, desired, surge)
 	return dsc.syncNodes(p, ds, victims, needing, hash)
 }
 
 // oldPodsToDelete returns the old pods to delete now: all unavailable ones, and as many available ones as limit allows.
 // A node whose pod is missing or stuck terminating counts as unavailable. In v1.21 to v1.30, a node with an unavailable
 // old pod does not count, so those releases replace one pod too many.
-func (dsc *daemonSetController) outdated(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
+func (dsc *daemonSetController) oldPodsToDelete(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
 	unavailable, now := int32(0), dsc.now()
 	var broken, candidates []*corev1.Pod
 	for _, n := range nodes {
 		switch {
-		case n.excess, (n.fresh == nil) == (n.old == nil):
+		case n.hasExcess, (n.newPod == nil) == (n.oldPod == nil):
 			unavailable++
-		case n.fresh != nil:
-			if !isPodAvailable(n.fresh, ds.Spec.MinReadySeconds, now) {
+		case n.newPod != nil:
+			if !isPodAvailable(n.newPod, ds.Spec.MinReadySeconds, now) {
 				unavailable++
 			}
-		case !isPodAvailable(n.old, ds.Spec.MinReadySeconds, now):
-			broken = append(broken, n.old)
-			if !dsc.release.DaemonSetOldUncounted {
+		case !isPodAvailable(n.oldPod, ds.Spec.MinReadySeconds, now):
+			broken = append(broken, n.oldPod)
+			if !dsc.release.DaemonSetIgnoresOldUnavailable {
 				unavailable++
 			}
 		case unavailable < limit:
-			candidates = append(candidates, n.old)
+			candidates = append(candidates, n.oldPod)
 		}
 	}
 	allowed := min(max(limit-unavailable, 0), int32(len(candidates)))
@@ -172,26 +172,26 @@ func (dsc *daemonSetController) outdated(ds *appsv1.DaemonSet, nodes []daemonNod
 // oldPodsToDeleteLegacy is oldPodsToDelete for releases up to v1.20, which count only nodes that should have a pod. A
 // dead node whose taint the pod does not tolerate therefore does not block the update (rollingUpdate,
 // getUnavailableNumbers, v1.20).
-func (dsc *daemonSetController) outdatedOld(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
+func (dsc *daemonSetController) oldPodsToDeleteLegacy(ds *appsv1.DaemonSet, nodes []daemonNode, limit int32) []*corev1.Pod {
 	isAvailable := func(pod *corev1.Pod) bool {
 		return pod != nil && isPodAvailable(pod, ds.Spec.MinReadySeconds, dsc.now())
 	}
 	unavailable := int32(0)
 	for _, n := range nodes {
-		if n.run && !isAvailable(n.old) && !isAvailable(n.fresh) {
+		if n.shouldRun && !isAvailable(n.oldPod) && !isAvailable(n.newPod) {
 			unavailable++
 		}
 	}
 	var victims []*corev1.Pod
 	for _, n := range nodes {
-		if isAvailable(n.old) {
+		if isAvailable(n.oldPod) {
 			if unavailable >= limit {
 				continue
 			}
 			unavailable++
 		}
-		if n.old != nil {
-			victims = append(victims, n.old)
+		if n.oldPod != nil {
+			victims = append(victims, n.oldPod)
 		}
 	}
 	return victims
@@ -199,7 +199,7 @@ func (dsc *daemonSetController) outdatedOld(ds *appsv1.DaemonSet, nodes []daemon
 
 // planSurge returns the old pods to delete now, because their replacement is available or they need none, and the nodes
 // that get a new pod alongside the old one.
-func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, desired,
+func (dsc *daemonSetController) planSurge(ds *appsv1.DaemonSet, nodes []daemonNode, desired,
 	limit int32) (victims []*corev1.Pod, needing []string) {
 	now := dsc.now()
 	isAvailable := func(pod *corev1.Pod) bool {
@@ -209,26 +209,26 @@ func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, 
 	var candidates []string
 	var misplaced []*corev1.Pod // old pods on nodes that should have none
 	for _, n := range nodes {
-		if n.excess {
+		if n.hasExcess {
 			surging++
 			continue
 		}
-		n.run = n.run || !dsc.release.DaemonSetSurgeMoves
-		if n.old != nil && isAvailable(n.old) || n.old == nil && isAvailable(n.fresh) {
+		n.shouldRun = n.shouldRun || !dsc.release.DaemonSetSurgeDeletesMisplaced
+		if n.oldPod != nil && isAvailable(n.oldPod) || n.oldPod == nil && isAvailable(n.newPod) {
 			available++
 		}
 		switch {
-		case n.old == nil:
-		case n.fresh != nil && isAvailable(n.fresh):
-			victims = append(victims, n.old)
-		case n.fresh != nil:
+		case n.oldPod == nil:
+		case n.newPod != nil && isAvailable(n.newPod):
+			victims = append(victims, n.oldPod)
+		case n.newPod != nil:
 			surging++
-		case !isAvailable(n.old) && !n.run:
-			victims = append(victims, n.old)
-		case !isAvailable(n.old):
+		case !isAvailable(n.oldPod) && !n.shouldRun:
+			victims = append(victims, n.oldPod)
+		case !isAvailable(n.oldPod):
 			needing = append(needing, n.name)
-		case !n.run:
-			misplaced = append(misplaced, n.old)
+		case !n.shouldRun:
+			misplaced = append(misplaced, n.oldPod)
 		case surging < limit:
 			candidates = append(candidates, n.name)
 		}
@@ -242,7 +242,7 @@ func (dsc *daemonSetController) surge(ds *appsv1.DaemonSet, nodes []daemonNode, 
 
 // cleanupHistory deletes unused ControllerRevisions beyond the revision history limit.
 func (dsc *daemonSetController) cleanupHistory(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
-	revisions, err := dsc.history.of(p, ds, ds.Spec.Selector)
+	revisions, err := dsc.history.revisionsOf(p, ds, ds.Spec.Selector)
 	if err != nil || len(revisions) < 2 {
 		return err
 	}
@@ -278,7 +278,7 @@ func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, 
 				continue
 			}
 			status.CurrentNumberScheduled++
-			slices.SortStableFunc(pods, byPlaceAndAge)
+			slices.SortStableFunc(pods, byScheduledThenAge)
 			if isPodReady(pods[0]) {
 				status.NumberReady++
 				if isPodAvailable(pods[0], ds.Spec.MinReadySeconds, now) {

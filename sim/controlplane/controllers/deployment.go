@@ -29,24 +29,24 @@ type deploymentController struct {
 	deployments *controlplane.Informer[*appsv1.Deployment]
 	events      *controlplane.Recorder
 	queue       *controlplane.WorkQueue[api.Key]
-	compared    map[types.UID]comparison // cached template comparisons, by ReplicaSet UID
-	draft       appsv1.ReplicaSet        // scratch ReplicaSet reused by draftOf
-	copies      sim.Spares[appsv1.Deployment]
+	comparisons map[types.UID]templateComparison // cached template comparisons, by ReplicaSet UID
+	draft       appsv1.ReplicaSet                // scratch ReplicaSet reused by draftOf
+	copies      sim.FreeList[appsv1.Deployment]
 }
 
 // templateComparison caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
 // result rarely changes.
-type comparison struct {
-	deployment, replicaSet int64 // generations of the two objects when they were compared
-	owner                  types.UID
-	equal                  bool
+type templateComparison struct {
+	deploymentGeneration, replicaSetGeneration int64 // generations of the two objects when they were compared
+	owner                                      types.UID
+	equal                                      bool
 }
 
 func newDeploymentController(m *manager) *deploymentController {
 	dc := &deploymentController{manager: m, deployments: informerFor[*appsv1.Deployment](m, api.Deployments),
-		events:   m.recorder("deployment-controller"),
-		queue:    controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		compared: map[types.UID]comparison{}}
+		events:      m.recorder("deployment-controller"),
+		queue:       controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		comparisons: map[types.UID]templateComparison{}}
 	dc.deployments.Handle(controlplane.Handler[*appsv1.Deployment]{
 		OnAdd:    func(d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnUpdate: func(_, d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
@@ -56,7 +56,7 @@ func newDeploymentController(m *manager) *deploymentController {
 		OnAdd:    dc.replicaSetChanged,
 		OnUpdate: dc.updateReplicaSet,
 		OnDelete: func(rs *appsv1.ReplicaSet, _ bool) {
-			delete(dc.compared, rs.UID)
+			delete(dc.comparisons, rs.UID)
 			dc.enqueueOwner(rs)
 		},
 	})
@@ -128,8 +128,8 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	if !ok {
 		return nil
 	}
-	d := dc.withOwnStatus(cached)
-	defer dc.copies.Give(d) // safe to recycle, because every write uses its own copy
+	d := dc.shallowCopy(cached)
+	defer dc.copies.Put(d) // safe to recycle, because every write uses its own copy
 	if selector := d.Spec.Selector; selector == nil || len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		dc.events.Record(controlplane.Event{Resource: api.Deployments, Object: d, Type: corev1.EventTypeWarning,
 			Reason:  "SelectingAll",
@@ -140,7 +140,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	r := &rollout{deploymentController: dc, d: d, sets: sets}
+	r := &rollout{deploymentController: dc, deployment: d, sets: sets}
 	switch {
 	case d.DeletionTimestamp != nil:
 		if err := r.findSets(p, false); err != nil {
@@ -161,9 +161,9 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 		return r.syncScale(p)
 	}
 	if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
-		return r.recreate(p)
+		return r.rolloutRecreate(p)
 	}
-	return r.rolling(p)
+	return r.rolloutRolling(p)
 }
 
 // replicaSetsOf returns the Deployment's ReplicaSets, oldest first. It adopts matching orphans and releases ReplicaSets
@@ -195,33 +195,33 @@ func byCreation(a, b *appsv1.ReplicaSet) int {
 
 // hasTemplate reports whether rs has the Deployment's pod template, ignoring the pod-template-hash label.
 func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.ReplicaSet) bool {
-	c, ok := dc.compared[rs.UID]
-	if ok && c.owner == d.UID && c.deployment == d.Generation && c.replicaSet == rs.Generation {
+	c, ok := dc.comparisons[rs.UID]
+	if ok && c.owner == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
 		return c.equal
 	}
 	template := rs.Spec.Template.DeepCopy()
 	if _, has := d.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; !has {
 		delete(template.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
 	}
-	c = comparison{deployment: d.Generation, replicaSet: rs.Generation, owner: d.UID,
+	c = templateComparison{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, owner: d.UID,
 		equal: equality.Semantic.DeepEqual(template, &d.Spec.Template)}
-	dc.compared[rs.UID] = c
+	dc.comparisons[rs.UID] = c
 	return c.equal
 }
 
 // rollout holds the state of one sync of a Deployment.
 type rollout struct {
 	*deploymentController
-	d    *appsv1.Deployment   // shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
-	sets []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
-	new  *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
-	old  []*appsv1.ReplicaSet
+	deployment *appsv1.Deployment   // shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
+	sets       []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
+	new        *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
+	old        []*appsv1.ReplicaSet
 
 	upToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date
 }
 
 // allReplicaSets returns the old ReplicaSets followed by the new one.
-func (r *rollout) all() []*appsv1.ReplicaSet {
+func (r *rollout) allReplicaSets() []*appsv1.ReplicaSet {
 	if r.new == nil {
 		return r.old
 	}
@@ -229,7 +229,7 @@ func (r *rollout) all() []*appsv1.ReplicaSet {
 }
 
 // activeReplicaSets returns the ReplicaSets whose spec.replicas is greater than zero.
-func active(sets []*appsv1.ReplicaSet) []*appsv1.ReplicaSet {
+func activeReplicaSets(sets []*appsv1.ReplicaSet) []*appsv1.ReplicaSet {
 	var found []*appsv1.ReplicaSet
 	for _, rs := range sets {
 		if replicasOf(rs.Spec.Replicas) > 0 {
@@ -253,12 +253,12 @@ func availableReplicas(sets []*appsv1.ReplicaSet) (n int32) {
 	return n
 }
 
-func (r *rollout) replicas() int32 { return replicasOf(r.d.Spec.Replicas) }
+func (r *rollout) replicas() int32 { return replicasOf(r.deployment.Spec.Replicas) }
 
 // resolveFenceposts returns the Deployment's maxSurge and maxUnavailable as absolute numbers.
-func (r *rollout) fenceposts() (surge, unavailable int32) {
-	update := r.d.Spec.Strategy.RollingUpdate
-	if r.d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+func (r *rollout) resolveFenceposts() (surge, unavailable int32) {
+	update := r.deployment.Spec.Strategy.RollingUpdate
+	if r.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return 0, 0
 	}
 	quarter := intOrPercent("25%") // the default of both limits (pkg/apis/apps/v1/defaults.go)
@@ -271,7 +271,7 @@ func (r *rollout) fenceposts() (surge, unavailable int32) {
 			maxUnavailable = update.MaxUnavailable
 		}
 	}
-	surge, unavailable = scaled(maxSurge, r.replicas(), true), scaled(maxUnavailable, r.replicas(), false)
+	surge, unavailable = scaledValue(maxSurge, r.replicas(), true), scaledValue(maxUnavailable, r.replicas(), false)
 	if surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}
@@ -283,17 +283,17 @@ func (r *rollout) checkPaused(p *sim.Proc) error {
 	if !r.hasProgressDeadline() {
 		return nil
 	}
-	c := deploymentCondition(&r.d.Status, appsv1.DeploymentProgressing)
+	c := deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing)
 	if c != nil && c.Reason == reasonTimedOut {
 		return nil
 	}
 	noted := c != nil && c.Reason == reasonPaused
 	switch {
-	case r.d.Spec.Paused && !noted:
-		r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionUnknown, reasonPaused,
+	case r.deployment.Spec.Paused && !noted:
+		r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionUnknown, reasonPaused,
 			"Deployment is paused")
-	case !r.d.Spec.Paused && noted:
-		r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionUnknown, reasonResumed,
+	case !r.deployment.Spec.Paused && noted:
+		r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionUnknown, reasonResumed,
 			"Deployment is resumed")
 	default:
 		return nil
@@ -303,8 +303,8 @@ func (r *rollout) checkPaused(p *sim.Proc) error {
 
 // shallowCopy returns a shallow copy of d with a deep copy of its status, which is all that the controller or a status
 // update modifies.
-func (dc *deploymentController) withOwnStatus(d *appsv1.Deployment) *appsv1.Deployment {
-	copied := dc.copies.Take()
+func (dc *deploymentController) shallowCopy(d *appsv1.Deployment) *appsv1.Deployment {
+	copied := dc.copies.Get()
 	*copied = *d
 	d.Status.DeepCopyInto(&copied.Status)
 	return copied
@@ -312,11 +312,11 @@ func (dc *deploymentController) withOwnStatus(d *appsv1.Deployment) *appsv1.Depl
 
 // saveStatus writes the Deployment's status and adopts the resource version of the response.
 func (r *rollout) saveStatus(p *sim.Proc) error {
-	written := r.withOwnStatus(r.d)
+	written := r.shallowCopy(r.deployment)
 	updated, err := api.UpdateStatus(p, r.client, written)
 	if err == nil {
-		r.copies.Give(written)
-		r.d.ResourceVersion = updated.ResourceVersion
+		r.copies.Put(written)
+		r.deployment.ResourceVersion = updated.ResourceVersion
 	}
 	return err
 }
@@ -326,8 +326,8 @@ func (r *rollout) isScalingEvent(p *sim.Proc) (bool, error) {
 	if err := r.findSets(p, false); err != nil {
 		return false, err
 	}
-	for _, rs := range active(r.all()) {
-		if desired, ok := annotatedNumber(rs, desiredReplicasAnnotation); ok && desired != r.replicas() {
+	for _, rs := range activeReplicaSets(r.allReplicaSets()) {
+		if desired, ok := intAnnotation(rs, desiredReplicasAnnotation); ok && desired != r.replicas() {
 			return true, nil
 		}
 	}
@@ -343,7 +343,7 @@ func (r *rollout) syncScale(p *sim.Proc) error {
 	if err := r.scale(p); err != nil {
 		return err
 	}
-	if r.d.Spec.Paused {
+	if r.deployment.Spec.Paused {
 		if err := r.cleanup(p); err != nil {
 			return err
 		}
@@ -358,17 +358,17 @@ func (r *rollout) recordScaling(rs *appsv1.ReplicaSet, from, to int32) {
 		direction = "up"
 	}
 	message := fmt.Sprintf("Scaled %s replica set %s from %d to %d", direction, rs.Name, from, to)
-	if !r.release.ScalingFromTo {
+	if !r.release.ScalingEventOldCountFirst {
 		message = fmt.Sprintf("Scaled %s replica set %s to %d", direction, rs.Name, to)
-		if r.release.ScalingToFrom && rs.Generation > 1 { // a new ReplicaSet has no previous size
+		if r.release.ScalingEventHasOldCount && rs.Generation > 1 { // a new ReplicaSet has no previous size
 			message += fmt.Sprintf(" from %d", from)
 		}
 	}
-	r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.d, Reason: "ScalingReplicaSet",
+	r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.deployment, Reason: "ScalingReplicaSet",
 		Message: message,
 		Trace: sim.Event{Level: sim.Story, Related: api.ResourceEventName(api.ReplicaSets, rs.Namespace, rs.Name),
-			Details: sim.Details{Count: int64(to), Of: int64(from)}}})
+			Details: sim.Details{Count: int64(to), Total: int64(from)}}})
 }
 
 // requeueAfter queues the Deployment after the given delay, to check its progress deadline.
-func (r *rollout) later(after time.Duration) { r.queue.AddAfter(api.KeyOf(r.d), after) }
+func (r *rollout) requeueAfter(after time.Duration) { r.queue.AddAfter(api.KeyOf(r.deployment), after) }

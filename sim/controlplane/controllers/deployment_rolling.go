@@ -26,7 +26,7 @@ const (
 )
 
 // rolloutRolling replaces old pods with new ones within the limits of maxSurge and maxUnavailable.
-func (r *rollout) rolling(p *sim.Proc) error {
+func (r *rollout) rolloutRolling(p *sim.Proc) error {
 	if err := r.findSets(p, true); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (r *rollout) rolling(p *sim.Proc) error {
 			return err
 		}
 	}
-	if !changed && r.complete(&r.d.Status) {
+	if !changed && r.isComplete(&r.deployment.Status) {
 		if err := r.cleanup(p); err != nil {
 			return err
 		}
@@ -61,14 +61,14 @@ func (r *rollout) reconcileNew(p *sim.Proc) (bool, error) {
 // reconcileOld scales down the old ReplicaSets. Unhealthy replicas are removed first, because that does not reduce
 // availability.
 func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
-	old := active(r.old)
+	old := activeReplicaSets(r.old)
 	if len(old) == 0 {
 		return false, nil
 	}
-	_, maxUnavailable := r.fenceposts()
+	_, maxUnavailable := r.resolveFenceposts()
 	minAvailable := r.replicas() - maxUnavailable
 	newUnavailable := *r.new.Spec.Replicas - r.new.Status.AvailableReplicas
-	budget := specReplicas(r.all()) - minAvailable - newUnavailable
+	budget := specReplicas(r.allReplicaSets()) - minAvailable - newUnavailable
 	if budget <= 0 {
 		return false, nil
 	}
@@ -86,8 +86,8 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 		}
 		cleaned += n
 	}
-	down, spare := int32(0), availableReplicas(r.all())-minAvailable
-	for _, rs := range active(r.old) {
+	down, spare := int32(0), availableReplicas(r.allReplicaSets())-minAvailable
+	for _, rs := range activeReplicaSets(r.old) {
 		if down >= spare {
 			break
 		}
@@ -101,12 +101,12 @@ func (r *rollout) reconcileOld(p *sim.Proc) (bool, error) {
 }
 
 // rolloutRecreate terminates all old pods before it creates new ones.
-func (r *rollout) recreate(p *sim.Proc) error {
+func (r *rollout) rolloutRecreate(p *sim.Proc) error {
 	if err := r.findSets(p, false); err != nil {
 		return err
 	}
 	scaledDown := false
-	for _, rs := range active(r.old) {
+	for _, rs := range activeReplicaSets(r.old) {
 		done, err := r.scaleSet(p, rs, 0, false)
 		if err != nil {
 			return err
@@ -124,7 +124,7 @@ func (r *rollout) recreate(p *sim.Proc) error {
 	if _, err := r.scaleSet(p, r.new, r.replicas(), false); err != nil {
 		return err
 	}
-	if r.complete(&r.d.Status) {
+	if r.isComplete(&r.deployment.Status) {
 		if err := r.cleanup(p); err != nil {
 			return err
 		}
@@ -148,14 +148,14 @@ func (r *rollout) oldPodsRunning() bool {
 	return false
 }
 
-func (r *rollout) complete(status *appsv1.DeploymentStatus) bool {
+func (r *rollout) isComplete(status *appsv1.DeploymentStatus) bool {
 	n := r.replicas()
 	return status.UpdatedReplicas == n && status.Replicas == n && status.AvailableReplicas == n &&
-		status.ObservedGeneration >= r.d.Generation
+		status.ObservedGeneration >= r.deployment.Generation
 }
 
 func (r *rollout) hasProgressDeadline() bool {
-	return r.d.Spec.ProgressDeadlineSeconds != nil && *r.d.Spec.ProgressDeadlineSeconds != math.MaxInt32
+	return r.deployment.Spec.ProgressDeadlineSeconds != nil && *r.deployment.Spec.ProgressDeadlineSeconds != math.MaxInt32
 }
 
 func deploymentCondition(status *appsv1.DeploymentStatus,
@@ -175,14 +175,14 @@ func removeCondition(status *appsv1.DeploymentStatus, kind appsv1.DeploymentCond
 
 // setCondition sets a Deployment condition, unless one with the same status and reason already exists.
 func (r *rollout) setCondition(status *appsv1.DeploymentStatus, kind appsv1.DeploymentConditionType,
-	is corev1.ConditionStatus, reason, message string) {
-	c := appsv1.DeploymentCondition{Type: kind, Status: is, Reason: reason, Message: message, LastUpdateTime: r.now(),
+	value corev1.ConditionStatus, reason, message string) {
+	c := appsv1.DeploymentCondition{Type: kind, Status: value, Reason: reason, Message: message, LastUpdateTime: r.now(),
 		LastTransitionTime: r.now()}
 	if old := deploymentCondition(status, kind); old != nil {
-		if old.Status == is && old.Reason == reason {
+		if old.Status == value && old.Reason == reason {
 			return
 		}
-		if old.Status == is {
+		if old.Status == value {
 			c.LastTransitionTime = old.LastTransitionTime
 		}
 	}
@@ -192,9 +192,9 @@ func (r *rollout) setCondition(status *appsv1.DeploymentStatus, kind appsv1.Depl
 
 // calculateStatus computes the Deployment's status from its ReplicaSets.
 func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
-	all := r.all()
-	status := &appsv1.DeploymentStatus{ObservedGeneration: r.d.Generation, AvailableReplicas: availableReplicas(all),
-		CollisionCount: r.d.Status.CollisionCount, Conditions: slices.Clone(r.d.Status.Conditions)}
+	all := r.allReplicaSets()
+	status := &appsv1.DeploymentStatus{ObservedGeneration: r.deployment.Generation, AvailableReplicas: availableReplicas(all),
+		CollisionCount: r.deployment.Status.CollisionCount, Conditions: slices.Clone(r.deployment.Status.Conditions)}
 	status.UnavailableReplicas = max(specReplicas(all)-status.AvailableReplicas, 0)
 	terminating, known := int32(0), true
 	for _, rs := range all {
@@ -212,7 +212,7 @@ func (r *rollout) calculateStatus() *appsv1.DeploymentStatus {
 	if r.release.TerminatingReplicas && known {
 		status.TerminatingReplicas = &terminating
 	}
-	if _, maxUnavailable := r.fenceposts(); status.AvailableReplicas >= r.replicas()-maxUnavailable {
+	if _, maxUnavailable := r.resolveFenceposts(); status.AvailableReplicas >= r.replicas()-maxUnavailable {
 		r.setCondition(status, appsv1.DeploymentAvailable, corev1.ConditionTrue, "MinimumReplicasAvailable",
 			"Deployment has minimum availability.")
 	} else {
@@ -229,7 +229,7 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	if !r.hasProgressDeadline() {
 		removeCondition(status, appsv1.DeploymentProgressing)
 	}
-	c := deploymentCondition(&r.d.Status, appsv1.DeploymentProgressing)
+	c := deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing)
 	finished := status.Replicas == status.UpdatedReplicas && c != nil && c.Reason == reasonAvailable
 	if r.hasProgressDeadline() && !finished {
 		r.setProgress(status, c)
@@ -239,18 +239,18 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 	} else {
 		removeCondition(status, appsv1.DeploymentReplicaFailure)
 	}
-	if equalStatus(&r.d.Status, status) {
+	if equalStatus(&r.deployment.Status, status) {
 		r.requeueStuck(status)
 		return nil
 	}
-	r.d.Status = *status
+	r.deployment.Status = *status
 	return r.saveStatus(p)
 }
 
 // replicaFailure returns the first ReplicaFailure condition of the Deployment's ReplicaSets, checking the new one
 // first, or nil if there is none.
 func (r *rollout) replicaFailure() *appsv1.ReplicaSetCondition {
-	all := r.all()
+	all := r.allReplicaSets()
 	if r.new != nil {
 		all = append([]*appsv1.ReplicaSet{r.new}, r.old...)
 	}
@@ -273,15 +273,15 @@ func equalStatus(a, b *appsv1.DeploymentStatus) bool {
 }
 
 func (r *rollout) setProgress(status *appsv1.DeploymentStatus, current *appsv1.DeploymentCondition) {
-	subject := fmt.Sprintf("Deployment %q", r.d.Name)
+	subject := fmt.Sprintf("Deployment %q", r.deployment.Name)
 	if r.new != nil {
 		subject = fmt.Sprintf("ReplicaSet %q", r.new.Name)
 	}
 	switch {
-	case r.complete(status):
+	case r.isComplete(status):
 		r.setCondition(status, appsv1.DeploymentProgressing, corev1.ConditionTrue, reasonAvailable,
 			subject+" has successfully progressed.")
-	case r.progressing(status):
+	case r.isProgressing(status):
 		c := appsv1.DeploymentCondition{Type: appsv1.DeploymentProgressing, Status: corev1.ConditionTrue,
 			Reason:  "ReplicaSetUpdated",
 			Message: subject + " is progressing.", LastUpdateTime: r.now(), LastTransitionTime: r.now()}
@@ -296,8 +296,8 @@ func (r *rollout) setProgress(status *appsv1.DeploymentStatus, current *appsv1.D
 	}
 }
 
-func (r *rollout) progressing(status *appsv1.DeploymentStatus) bool {
-	before := &r.d.Status
+func (r *rollout) isProgressing(status *appsv1.DeploymentStatus) bool {
+	before := &r.deployment.Status
 	return status.UpdatedReplicas > before.UpdatedReplicas ||
 		status.Replicas-status.UpdatedReplicas < before.Replicas-before.UpdatedReplicas ||
 		status.ReadyReplicas > before.ReadyReplicas || status.AvailableReplicas > before.AvailableReplicas
@@ -312,27 +312,27 @@ func (r *rollout) timedOut(status *appsv1.DeploymentStatus) bool {
 }
 
 func (r *rollout) deadline() time.Duration {
-	return time.Duration(*r.d.Spec.ProgressDeadlineSeconds) * time.Second
+	return time.Duration(*r.deployment.Spec.ProgressDeadlineSeconds) * time.Second
 }
 
 func (r *rollout) requeueStuck(status *appsv1.DeploymentStatus) {
-	c := deploymentCondition(&r.d.Status, appsv1.DeploymentProgressing)
-	if !r.hasProgressDeadline() || c == nil || r.complete(status) || c.Reason == reasonTimedOut {
+	c := deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing)
+	if !r.hasProgressDeadline() || c == nil || r.isComplete(status) || c.Reason == reasonTimedOut {
 		return
 	}
 	left := c.LastUpdateTime.Add(r.deadline()).Sub(r.process.Machine().Clock().Now())
 	if left < time.Second {
-		r.queue.AddRateLimited(api.KeyOf(r.d))
+		r.queue.AddRateLimited(api.KeyOf(r.deployment))
 		return
 	}
-	r.later(left + time.Second)
+	r.requeueAfter(left + time.Second)
 }
 
 // writeStatus writes the Deployment's status if it has changed.
 func (r *rollout) writeStatus(p *sim.Proc, status *appsv1.DeploymentStatus) error {
-	if equalStatus(&r.d.Status, status) {
+	if equalStatus(&r.deployment.Status, status) {
 		return nil
 	}
-	r.d.Status = *status
+	r.deployment.Status = *status
 	return r.saveStatus(p)
 }

@@ -31,14 +31,14 @@ const (
 
 // annotationsToSkip lists the Deployment annotations that are not copied to its ReplicaSets, as in
 // util/deployment_util.go.
-var notCopied = [...]string{corev1.LastAppliedConfigAnnotation, revisionAnnotation, revisionHistoryAnnotation,
+var annotationsToSkip = [...]string{corev1.LastAppliedConfigAnnotation, revisionAnnotation, revisionHistoryAnnotation,
 	desiredReplicasAnnotation, maxReplicasAnnotation, "deprecated.deployment.rollback.to"}
 
 func intOrPercent(text string) intstr.IntOrString { return intstr.Parse(text) }
 
 // scaledValue resolves an integer or a percentage of total, rounding up or down. It returns 0 if value is nil or
 // invalid.
-func scaled(value *intstr.IntOrString, total int32, roundUp bool) int32 {
+func scaledValue(value *intstr.IntOrString, total int32, roundUp bool) int32 {
 	if value == nil {
 		return 0
 	}
@@ -56,7 +56,7 @@ func scaled(value *intstr.IntOrString, total int32, roundUp bool) int32 {
 	return int32(product / 100)
 }
 
-func annotatedNumber(rs *appsv1.ReplicaSet, key string) (int32, bool) {
+func intAnnotation(rs *appsv1.ReplicaSet, key string) (int32, bool) {
 	n, err := strconv.ParseInt(rs.Annotations[key], 10, 32)
 	return int32(n), err == nil && n >= 0
 }
@@ -77,7 +77,7 @@ func (r *rollout) findSets(p *sim.Proc, create bool) error {
 	}
 	r.new, r.old = nil, nil
 	for _, rs := range r.sets {
-		if r.new == nil && r.hasTemplate(r.d, rs) {
+		if r.new == nil && r.hasTemplate(r.deployment, rs) {
 			r.new = rs // choose the oldest; in rare cases several match
 		} else {
 			r.old = append(r.old, rs)
@@ -101,9 +101,9 @@ func (r *rollout) findSets(p *sim.Proc, create bool) error {
 func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
 	rs := r.draftOf(r.new)
 	changed := r.annotate(rs, revision, true)
-	if changed || rs.Spec.MinReadySeconds != r.d.Spec.MinReadySeconds {
+	if changed || rs.Spec.MinReadySeconds != r.deployment.Spec.MinReadySeconds {
 		rs = withOwnAnnotations(rs)
-		rs.Spec.MinReadySeconds = r.d.Spec.MinReadySeconds
+		rs.Spec.MinReadySeconds = r.deployment.Spec.MinReadySeconds
 		updated, err := api.UpdateObject(p, r.client, rs)
 		if err == nil {
 			r.replaceSet(updated)
@@ -112,13 +112,13 @@ func (r *rollout) refreshNew(p *sim.Proc, revision int64) error {
 	}
 	r.upToDate = true
 	changed = r.setRevision(rs.Annotations[revisionAnnotation])
-	if r.hasProgressDeadline() && deploymentCondition(&r.d.Status, appsv1.DeploymentProgressing) == nil {
-		r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionTrue, "FoundNewReplicaSet",
+	if r.hasProgressDeadline() && deploymentCondition(&r.deployment.Status, appsv1.DeploymentProgressing) == nil {
+		r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionTrue, "FoundNewReplicaSet",
 			fmt.Sprintf("Found new replica set %q", rs.Name))
 		changed = true
 	}
 	if changed {
-		return r.saveWhole(p)
+		return r.saveStatusAndAnnotations(p)
 	}
 	return nil
 }
@@ -160,18 +160,18 @@ func (r *rollout) replaceSet(updated *appsv1.ReplicaSet) {
 
 // saveStatusAndAnnotations writes the Deployment's status and annotations. A status update of a Deployment also applies
 // its metadata (pkg/registry/apps/deployment).
-func (r *rollout) saveWhole(p *sim.Proc) error { return r.saveStatus(p) }
+func (r *rollout) saveStatusAndAnnotations(p *sim.Proc) error { return r.saveStatus(p) }
 
 func (r *rollout) setRevision(revision string) bool {
-	if r.d.Annotations[revisionAnnotation] == revision {
+	if r.deployment.Annotations[revisionAnnotation] == revision {
 		return false
 	}
-	annotations := maps.Clone(r.d.Annotations) // the map is shared with the informer's cache
+	annotations := maps.Clone(r.deployment.Annotations) // the map is shared with the informer's cache
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
 	annotations[revisionAnnotation] = revision
-	r.d.Annotations = annotations
+	r.deployment.Annotations = annotations
 	return true
 }
 
@@ -181,8 +181,8 @@ func (r *rollout) annotate(rs *appsv1.ReplicaSet, revision int64, exists bool) (
 	if rs.Annotations == nil {
 		rs.Annotations = map[string]string{}
 	}
-	for key, value := range r.d.Annotations { // any order: entries are copied into another map
-		if old, has := rs.Annotations[key]; !slices.Contains(notCopied[:], key) && (!has || old != value) {
+	for key, value := range r.deployment.Annotations { // any order: entries are copied into another map
+		if old, has := rs.Annotations[key]; !slices.Contains(annotationsToSkip[:], key) && (!has || old != value) {
 			rs.Annotations[key] = value
 			changed = true
 		}
@@ -209,7 +209,7 @@ func (r *rollout) annotate(rs *appsv1.ReplicaSet, revision int64, exists bool) (
 
 // annotateReplicas sets the desired-replicas and max-replicas annotations of rs and reports whether they changed.
 func (r *rollout) annotateReplicas(rs *appsv1.ReplicaSet) (changed bool) {
-	surge, _ := r.fenceposts()
+	surge, _ := r.resolveFenceposts()
 	if rs.Annotations == nil {
 		rs.Annotations = map[string]string{}
 	}
@@ -224,15 +224,15 @@ func (r *rollout) annotateReplicas(rs *appsv1.ReplicaSet) (changed bool) {
 
 // createNew creates the ReplicaSet for the Deployment's current template.
 func (r *rollout) createNew(p *sim.Proc, revision int64) error {
-	hash := api.ComputeHash(&r.d.Spec.Template, r.d.Status.CollisionCount)
-	template := *r.d.Spec.Template.DeepCopy()
+	hash := api.ComputeHash(&r.deployment.Spec.Template, r.deployment.Status.CollisionCount)
+	template := *r.deployment.Spec.Template.DeepCopy()
 	template.Labels = withLabel(template.Labels, hash)
-	selector := r.d.Spec.Selector.DeepCopy()
+	selector := r.deployment.Spec.Selector.DeepCopy()
 	selector.MatchLabels = withLabel(selector.MatchLabels, hash)
 	rs := &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{Namespace: r.d.Namespace, Name: r.d.Name + "-" + hash,
-			OwnerReferences: []metav1.OwnerReference{*ownerReference(r.d)}, Labels: template.Labels},
-		Spec: appsv1.ReplicaSetSpec{MinReadySeconds: r.d.Spec.MinReadySeconds, Selector: selector, Template: template},
+		ObjectMeta: metav1.ObjectMeta{Namespace: r.deployment.Namespace, Name: r.deployment.Name + "-" + hash,
+			OwnerReferences: []metav1.OwnerReference{*ownerReference(r.deployment)}, Labels: template.Labels},
+		Spec: appsv1.ReplicaSetSpec{MinReadySeconds: r.deployment.Spec.MinReadySeconds, Selector: selector, Template: template},
 	}
 	count := r.newReplicas(r.old, 0)
 	rs.Spec.Replicas = &count
@@ -240,53 +240,53 @@ func (r *rollout) createNew(p *sim.Proc, revision int64) error {
 	created, err := api.CreateObject(p, r.client, rs)
 	switch {
 	case api.IsAlreadyExists(err):
-		return r.collided(p, rs.Name, err)
+		return r.handleNameCollision(p, rs.Name, err)
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
 		return err
 	case err != nil:
 		message := fmt.Sprintf("Failed to create new replica set %q: %v", rs.Name, err)
 		if r.hasProgressDeadline() {
-			r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionFalse, "ReplicaSetCreateError", message)
+			r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionFalse, "ReplicaSetCreateError", message)
 			_ = r.saveStatus(p) // best effort: the creation error is the one to return
 		}
-		r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.d, Type: corev1.EventTypeWarning,
+		r.events.Record(controlplane.Event{Resource: api.Deployments, Object: r.deployment, Type: corev1.EventTypeWarning,
 			Reason: "ReplicaSetCreateError", Message: message})
 		return err
 	}
 	r.new = created
 	r.sets = append(r.sets, created)
 	if count > 0 {
-		r.because(created)
+		r.setCause(created)
 		r.recordScaling(created, 0, count)
 	}
 	changed := r.setRevision(strconv.FormatInt(revision, 10))
 	if r.hasProgressDeadline() {
-		r.setCondition(&r.d.Status, appsv1.DeploymentProgressing, corev1.ConditionTrue, "NewReplicaSetCreated",
+		r.setCondition(&r.deployment.Status, appsv1.DeploymentProgressing, corev1.ConditionTrue, "NewReplicaSetCreated",
 			fmt.Sprintf("Created new replica set %q", created.Name))
 		changed = true
 	}
 	if changed {
-		return r.saveWhole(p)
+		return r.saveStatusAndAnnotations(p)
 	}
 	return nil
 }
 
 // handleNameCollision handles an AlreadyExists error for the new ReplicaSet. Either the Deployment's own ReplicaSet was
 // not yet in the cache, or the template hash collided.
-func (r *rollout) collided(p *sim.Proc, name string, failure error) error {
-	rs, ok := r.replicaSets.Named(r.d.Namespace, name)
+func (r *rollout) handleNameCollision(p *sim.Proc, name string, failure error) error {
+	rs, ok := r.replicaSets.Named(r.deployment.Namespace, name)
 	if !ok {
 		return failure
 	}
-	if controllerUID(rs) == string(r.d.UID) && r.hasTemplate(r.d, rs) {
+	if controllerUID(rs) == string(r.deployment.UID) && r.hasTemplate(r.deployment, rs) {
 		r.new = rs
 		return nil
 	}
 	count := int32(1)
-	if r.d.Status.CollisionCount != nil {
-		count += *r.d.Status.CollisionCount
+	if r.deployment.Status.CollisionCount != nil {
+		count += *r.deployment.Status.CollisionCount
 	}
-	r.d.Status.CollisionCount = &count
+	r.deployment.Status.CollisionCount = &count
 	_ = r.saveStatus(p) // best effort: the next sync retries
 	return failure
 }
@@ -302,10 +302,10 @@ func withLabel(set map[string]string, hash string) map[string]string {
 
 // newReplicas returns how many replicas the new ReplicaSet may have, given its current size and the old ReplicaSets.
 func (r *rollout) newReplicas(old []*appsv1.ReplicaSet, current int32) int32 {
-	if r.d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+	if r.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return r.replicas()
 	}
-	surge, _ := r.fenceposts()
+	surge, _ := r.resolveFenceposts()
 	room := r.replicas() + surge - specReplicas(old) - current
 	if room <= 0 {
 		return current
@@ -332,7 +332,7 @@ func (r *rollout) scaleSet(p *sim.Proc, rs *appsv1.ReplicaSet, size int32, force
 	}
 	r.replaceSet(updated)
 	if from != size {
-		r.because(updated)
+		r.setCause(updated)
 		r.recordScaling(updated, from, size)
 	}
 	r.kernel.Because(cause)
@@ -345,23 +345,23 @@ func (r *rollout) scale(p *sim.Proc) error {
 		_, err := r.scaleSet(p, one, r.replicas(), false)
 		return err
 	}
-	if r.saturated() {
-		for _, rs := range active(r.old) {
+	if r.isSaturated() {
+		for _, rs := range activeReplicaSets(r.old) {
 			if _, err := r.scaleSet(p, rs, 0, false); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if r.d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+	if r.deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
 		return nil
 	}
-	sets := active(r.all())
+	sets := activeReplicaSets(r.allReplicaSets())
 	allowed := int32(0)
-	if surge, _ := r.fenceposts(); r.replicas() > 0 {
+	if surge, _ := r.resolveFenceposts(); r.replicas() > 0 {
 		allowed = r.replicas() + surge
 	}
-	sizes := r.proportions(sets, allowed-specReplicas(sets))
+	sizes := r.proportionalSizes(sets, allowed-specReplicas(sets))
 	for i, rs := range sets {
 		if _, err := r.scaleSet(p, rs, sizes[i], true); err != nil {
 			return err
@@ -372,7 +372,7 @@ func (r *rollout) scale(p *sim.Proc) error {
 
 // proportionalSizes distributes toAdd replicas (or removes them, if negative) over sets and returns the new sizes. It
 // sorts sets largest first and gives any rounding remainder to the first.
-func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
+func (r *rollout) proportionalSizes(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 	slices.SortStableFunc(sets, func(a, b *appsv1.ReplicaSet) int {
 		if x, y := *a.Spec.Replicas, *b.Spec.Replicas; x != y {
 			return int(y - x)
@@ -387,7 +387,7 @@ func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 	for i, rs := range sets {
 		share := int32(0)
 		if toAdd != 0 && added != toAdd {
-			share = r.fraction(rs)
+			share = r.proportionalShare(rs)
 			if toAdd > 0 {
 				share = min(share, toAdd-added)
 			} else {
@@ -404,15 +404,15 @@ func (r *rollout) proportions(sets []*appsv1.ReplicaSet, toAdd int32) []int32 {
 }
 
 // proportionalShare returns how many replicas rs gains if all ReplicaSets are scaled by the same factor.
-func (r *rollout) fraction(rs *appsv1.ReplicaSet) int32 {
+func (r *rollout) proportionalShare(rs *appsv1.ReplicaSet) int32 {
 	size := *rs.Spec.Replicas
 	if r.replicas() == 0 {
 		return -size
 	}
-	surge, _ := r.fenceposts()
-	before, ok := annotatedNumber(rs, maxReplicasAnnotation)
+	surge, _ := r.resolveFenceposts()
+	before, ok := intAnnotation(rs, maxReplicasAnnotation)
 	if !ok || before == 0 {
-		before = r.d.Status.Replicas
+		before = r.deployment.Status.Replicas
 		if before == 0 {
 			return 0
 		}
@@ -424,7 +424,7 @@ func (r *rollout) fraction(rs *appsv1.ReplicaSet) int32 {
 // activeOrLatest returns the only active ReplicaSet, or the latest one if none is active. It returns nil if several are
 // active.
 func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
-	switch sets := active(r.all()); len(sets) {
+	switch sets := activeReplicaSets(r.allReplicaSets()); len(sets) {
 	case 0:
 		if r.new != nil || len(r.old) == 0 {
 			return r.new
@@ -437,11 +437,11 @@ func (r *rollout) activeOrLatest() *appsv1.ReplicaSet {
 }
 
 // isSaturated reports whether the new ReplicaSet has all the desired replicas and all of them are available.
-func (r *rollout) saturated() bool {
+func (r *rollout) isSaturated() bool {
 	if r.new == nil {
 		return false
 	}
-	desired, ok := annotatedNumber(r.new, desiredReplicasAnnotation)
+	desired, ok := intAnnotation(r.new, desiredReplicasAnnotation)
 	return ok && *r.new.Spec.Replicas == r.replicas() && desired == r.replicas() &&
 		r.new.Status.AvailableReplicas == r.replicas()
 }
@@ -449,8 +449,8 @@ func (r *rollout) saturated() bool {
 // cleanup deletes old ReplicaSets beyond the history limit.
 func (r *rollout) cleanup(p *sim.Proc) error {
 	limit := int32(10) // the default revisionHistoryLimit (pkg/apis/apps/v1/defaults.go)
-	if r.d.Spec.RevisionHistoryLimit != nil {
-		limit = *r.d.Spec.RevisionHistoryLimit
+	if r.deployment.Spec.RevisionHistoryLimit != nil {
+		limit = *r.deployment.Spec.RevisionHistoryLimit
 	}
 	old := slices.DeleteFunc(slices.Clone(r.old), func(rs *appsv1.ReplicaSet) bool { return rs.DeletionTimestamp != nil })
 	excess := len(old) - int(limit)

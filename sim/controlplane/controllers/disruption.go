@@ -29,47 +29,47 @@ const (
 	disruptionTimeout = 2 * time.Minute
 	// stalePodDisruptionTimeout is how long a pod that is not being deleted keeps its DisruptionTarget condition before
 	// it is set to False (pkg/controller/disruption).
-	staleDisruption = 2 * time.Minute
+	stalePodDisruptionTimeout = 2 * time.Minute
 )
 
 // disruptionController maintains the status of PodDisruptionBudgets.
 type disruptionController struct {
 	*manager
-	budgets *controlplane.Informer[*policyv1.PodDisruptionBudget]
-	sets    *controlplane.Informer[*appsv1.StatefulSet]
-	deploys *controlplane.Informer[*appsv1.Deployment]
-	rcs     *controlplane.Informer[*corev1.ReplicationController]
-	byNS    *controlplane.Index[*corev1.Pod]
-	queue   *controlplane.WorkQueue[api.Key]
-	stale   *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
-	events  *controlplane.Recorder
+	pdbs            *controlplane.Informer[*policyv1.PodDisruptionBudget]
+	statefulSets    *controlplane.Informer[*appsv1.StatefulSet]
+	deployments     *controlplane.Informer[*appsv1.Deployment]
+	rcs             *controlplane.Informer[*corev1.ReplicationController]
+	podsByNamespace *controlplane.Index[*corev1.Pod]
+	queue           *controlplane.WorkQueue[api.Key]
+	stalePodQueue   *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
+	events          *controlplane.Recorder
 }
 
 func newDisruptionController(m *manager) *disruptionController {
-	dc := &disruptionController{manager: m, budgets: informerFor[*policyv1.PodDisruptionBudget](m,
+	dc := &disruptionController{manager: m, pdbs: informerFor[*policyv1.PodDisruptionBudget](m,
 		api.PodDisruptionBudgets),
-		sets: informerFor[*appsv1.StatefulSet](m, api.StatefulSets), deploys: informerFor[*appsv1.Deployment](m,
+		statefulSets: informerFor[*appsv1.StatefulSet](m, api.StatefulSets), deployments: informerFor[*appsv1.Deployment](m,
 			api.Deployments),
-		rcs:    informerFor[*corev1.ReplicationController](m, api.ReplicationControllers),
-		byNS:   m.pods.Index(func(pod *corev1.Pod) string { return pod.Namespace }),
-		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		stale:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
-		events: m.recorder("controllermanager")}
-	dc.budgets.Handle(controlplane.Handler[*policyv1.PodDisruptionBudget]{
+		rcs:             informerFor[*corev1.ReplicationController](m, api.ReplicationControllers),
+		podsByNamespace: m.pods.Index(func(pod *corev1.Pod) string { return pod.Namespace }),
+		queue:           controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		stalePodQueue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		events:          m.recorder("controllermanager")}
+	dc.pdbs.Handle(controlplane.Handler[*policyv1.PodDisruptionBudget]{
 		OnAdd:    func(b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 		OnUpdate: func(_, b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 	})
 	m.pods.Handle(controlplane.Handler[*corev1.Pod]{
 		OnAdd: func(pod *corev1.Pod) {
 			dc.podChanged(pod)
-			dc.noteStale(pod)
+			dc.enqueueStaleCheck(pod)
 		},
 		OnUpdate: func(old, pod *corev1.Pod) {
 			if isPodReady(old) != isPodReady(pod) || (old.DeletionTimestamp == nil) != (pod.DeletionTimestamp == nil) ||
 				old.Status.Phase != pod.Status.Phase || !api.SameLabels(old.Labels, pod.Labels) {
 				dc.podChanged(pod)
 			}
-			dc.noteStale(pod)
+			dc.enqueueStaleCheck(pod)
 		},
 		OnDelete: func(pod *corev1.Pod, _ bool) { dc.podChanged(pod) },
 	})
@@ -79,17 +79,17 @@ func newDisruptionController(m *manager) *disruptionController {
 func (dc *disruptionController) run() {
 	dc.whenSynced("disruption", func(*sim.Proc) {
 		dc.queue.RunRetrying("disruption", 1, 0, dc.sync)
-		dc.stale.RunRetrying("disruption-stale", 1, 0, dc.syncStale)
-	}, dc.pods, dc.budgets, dc.replicaSets, dc.sets, dc.deploys, dc.rcs)
+		dc.stalePodQueue.RunRetrying("disruption-stale", 1, 0, dc.syncStale)
+	}, dc.pods, dc.pdbs, dc.replicaSets, dc.statefulSets, dc.deployments, dc.rcs)
 }
 
 // podChanged queues the PDB that selects pod. As upstream, if several match, only the first is queued and the others
 // are not updated.
 func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 	var first *policyv1.PodDisruptionBudget
-	for i := range dc.budgets.Len() {
-		b := dc.budgets.At(i)
-		if b.Namespace != pod.Namespace || !budgetSelects(b.Spec.Selector, pod) {
+	for i := range dc.pdbs.Len() {
+		b := dc.pdbs.At(i)
+		if b.Namespace != pod.Namespace || !pdbSelects(b.Spec.Selector, pod) {
 			continue
 		}
 		if first == nil {
@@ -109,7 +109,7 @@ func (dc *disruptionController) record(obj api.Object, kind, reason, message str
 }
 
 // pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
-func budgetSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
+func pdbSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
 	if selector != nil && len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return true
 	}
@@ -117,7 +117,7 @@ func budgetSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
 }
 
 func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
-	budget, ok := dc.budgets.Get(key)
+	budget, ok := dc.pdbs.Get(key)
 	if !ok {
 		return nil
 	}
@@ -128,7 +128,7 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 	// If the expected number of pods is unknown, allow no disruptions (failSafe).
 	copied := budget.DeepCopy()
 	copied.Status.DisruptionsAllowed = 0
-	setAllowed(copied, metav1.Condition{Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
+	setDisruptionAllowed(copied, metav1.Condition{Status: metav1.ConditionFalse, Reason: policyv1.SyncFailedReason,
 		Message: err.Error(), ObservedGeneration: copied.Status.ObservedGeneration, LastTransitionTime: dc.now()})
 	_, err = api.UpdateStatus(p, dc.client, copied)
 	return err
@@ -136,8 +136,8 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 
 func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisruptionBudget) error {
 	var pods []*corev1.Pod
-	for _, pod := range dc.byNS.Get(budget.Namespace) {
-		if budgetSelects(budget.Spec.Selector, pod) {
+	for _, pod := range dc.podsByNamespace.Get(budget.Namespace) {
+		if pdbSelects(budget.Spec.Selector, pod) {
 			pods = append(pods, pod)
 		}
 	}
@@ -187,7 +187,7 @@ func (dc *disruptionController) updateStatus(p *sim.Proc, budget *policyv1.PodDi
 		old.ExpectedPods == status.ExpectedPods && old.DisruptionsAllowed == status.DisruptionsAllowed &&
 		old.ObservedGeneration == status.ObservedGeneration &&
 		maps.EqualFunc(old.DisruptedPods, status.DisruptedPods, func(a, b metav1.Time) bool { return a.Equal(&b) }) &&
-		saysWhetherAllowed(old) {
+		pdbConditionsUpToDate(old) {
 		return nil
 	}
 	copied := budget.DeepCopy()
@@ -200,7 +200,7 @@ func (dc *disruptionController) updateStatus(p *sim.Proc, budget *policyv1.PodDi
 
 // pdbConditionsUpToDate reports whether the DisruptionAllowed condition is consistent with the rest of the status
 // (component-helpers apps/poddisruptionbudget ConditionsAreUpToDate).
-func saysWhetherAllowed(status *policyv1.PodDisruptionBudgetStatus) bool {
+func pdbConditionsUpToDate(status *policyv1.PodDisruptionBudgetStatus) bool {
 	c := meta.FindStatusCondition(status.Conditions, policyv1.DisruptionAllowedCondition)
 	if c == nil || c.ObservedGeneration != status.ObservedGeneration {
 		return false
@@ -219,34 +219,34 @@ func (dc *disruptionController) expectedPods(budget *policyv1.PodDisruptionBudge
 	switch {
 	case spec.MaxUnavailable != nil:
 		expected, unmanaged, err = dc.expectedScale(pods)
-		return expected, max(expected-scaled(spec.MaxUnavailable, expected, true), 0), unmanaged, err
+		return expected, max(expected-scaledValue(spec.MaxUnavailable, expected, true), 0), unmanaged, err
 	case spec.MinAvailable == nil:
 		return 0, 0, 0, nil
 	case spec.MinAvailable.Type == intstr.Int:
 		return int32(len(pods)), spec.MinAvailable.IntVal, 0, nil
 	}
 	expected, unmanaged, err = dc.expectedScale(pods)
-	return expected, scaled(spec.MinAvailable, expected, true), unmanaged, err
+	return expected, scaledValue(spec.MinAvailable, expected, true), unmanaged, err
 }
 
 // expectedScale sums the desired replicas of the pods' controllers. For a ReplicaSet that belongs to a Deployment, the
 // Deployment's count is used.
 func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, unmanaged int, err error) {
 	scales := map[string]int32{} // desired replicas, by UID of the scalable owner
-	asked := map[string]bool{}   // UIDs of the pod controllers already visited
+	visited := map[string]bool{} // UIDs of the pod controllers already visited
 	for _, pod := range pods {
 		ref := controllerOf(pod)
 		if ref == nil {
 			unmanaged++
-			if !dc.release.BudgetsAllowUnmanaged {
+			if !dc.release.PDBsAllowUnmanagedPods {
 				return 0, unmanaged, fmt.Errorf("found no controller ref for pod %q", pod.Name)
 			}
 			continue
 		}
-		if asked[string(ref.UID)] {
+		if visited[string(ref.UID)] {
 			continue
 		}
-		asked[string(ref.UID)] = true
+		visited[string(ref.UID)] = true
 		uid, scale, err := dc.scaleOf(pod, ref)
 		if err != nil {
 			return 0, unmanaged, err
@@ -272,12 +272,12 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 		if owner == nil || owner.Kind != "Deployment" {
 			return string(rs.UID), replicasOf(rs.Spec.Replicas), nil
 		}
-		if d, ok := dc.deploys.Named(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
+		if d, ok := dc.deployments.Named(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
 			return string(d.UID), replicasOf(d.Spec.Replicas), nil
 		}
 		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil // the Deployment is gone, so use the ReplicaSet's scale subresource
 	case "StatefulSet":
-		if set, ok := dc.sets.Named(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
+		if set, ok := dc.statefulSets.Named(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
 			return string(set.UID), replicasOf(set.Spec.Replicas), nil
 		}
 		return "", 0, none
@@ -329,12 +329,12 @@ func (dc *disruptionController) setAllowedCondition(budget *policyv1.PodDisrupti
 	if budget.Status.DisruptionsAllowed > 0 {
 		c.Status, c.Reason = metav1.ConditionTrue, policyv1.SufficientPodsReason
 	}
-	setAllowed(budget, c)
+	setDisruptionAllowed(budget, c)
 }
 
 // setDisruptionAllowed stores c as the PDB's DisruptionAllowed condition. The transition time changes only if the
 // status does.
-func setAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Condition) {
+func setDisruptionAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Condition) {
 	c.Type = policyv1.DisruptionAllowedCondition
 	for _, old := range budget.Status.Conditions {
 		if old.Type == c.Type && old.Status == c.Status {
@@ -346,9 +346,9 @@ func setAllowed(budget *policyv1.PodDisruptionBudget, c metav1.Condition) {
 }
 
 // enqueueStaleCheck queues a pod with a DisruptionTarget condition for the time when the condition becomes stale.
-func (dc *disruptionController) noteStale(pod *corev1.Pod) {
+func (dc *disruptionController) enqueueStaleCheck(pod *corev1.Pod) {
 	if wait, marked := dc.untilStale(pod); marked {
-		dc.stale.AddAfter(api.KeyOf(pod), wait)
+		dc.stalePodQueue.AddAfter(api.KeyOf(pod), wait)
 	}
 }
 
@@ -362,7 +362,7 @@ func (dc *disruptionController) untilStale(pod *corev1.Pod) (wait time.Duration,
 	if c == nil || c.Status != corev1.ConditionTrue || c.Reason == corev1.PodReasonTerminationByKubelet {
 		return 0, false
 	}
-	return max(c.LastTransitionTime.Add(staleDisruption).Sub(dc.process.Machine().Clock().Now()), 0), true
+	return max(c.LastTransitionTime.Add(stalePodDisruptionTimeout).Sub(dc.process.Machine().Clock().Now()), 0), true
 }
 
 // syncStale sets DisruptionTarget to False on a pod that was marked for disruption but never deleted.
@@ -373,7 +373,7 @@ func (dc *disruptionController) syncStale(p *sim.Proc, key api.Key) error {
 	}
 	wait, marked := dc.untilStale(pod)
 	if wait > 0 {
-		dc.stale.AddAfter(key, wait)
+		dc.stalePodQueue.AddAfter(key, wait)
 	}
 	if wait > 0 || !marked {
 		return nil

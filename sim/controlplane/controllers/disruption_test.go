@@ -16,7 +16,7 @@ import (
 )
 
 // addPDB creates four ready pods, web-1 to web-4, and a PDB with minAvailable 3.
-func (b *bench) addBudget(status policyv1.PodDisruptionBudgetStatus) {
+func (b *fixture) addPDB(status policyv1.PodDisruptionBudgetStatus) {
 	labels := map[string]string{"app": "web"}
 	for i := range 4 {
 		pod := b.addPod(fmt.Sprintf("web-%d", i+1), "n1").DeepCopy()
@@ -30,63 +30,63 @@ func (b *bench) addBudget(status policyv1.PodDisruptionBudgetStatus) {
 }
 
 // pdbCounts returns the currentHealthy and disruptionsAllowed counts of the named PDB.
-func (b *bench) budget(name string) [2]int32 {
+func (b *fixture) pdbCounts(name string) [2]int32 {
 	status := b.server.Get(api.PodDisruptionBudgets, "default", name).(*policyv1.PodDisruptionBudget).Status
 	return [2]int32{status.CurrentHealthy, status.DisruptionsAllowed}
 }
 
 // A slowly terminating pod keeps serving for a while and stays Ready. The PDB must not count it as healthy, or the next
 // eviction would leave too few pods.
-func TestABudgetCountsOnNoPodThatIsOnItsWayOut(t *testing.T) {
+func TestPDBDoesNotCountTerminatingOrUnreadyPods(t *testing.T) {
 	for name, change := range map[string]func(*corev1.Pod){ // any order: the cases are independent
 		"deleted": func(pod *corev1.Pod) { pod.DeletionTimestamp = &metav1.Time{Time: time.Unix(1<<31, 0)} },
 		"not ready": func(pod *corev1.Pod) {
 			setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse})
 		},
 	} {
-		b := newBench(t, 1, "v1.36")
+		b := newFixture(t, 1, "v1.36")
 		b.addNodes(1)
-		b.addBudget(policyv1.PodDisruptionBudgetStatus{})
+		b.addPDB(policyv1.PodDisruptionBudgetStatus{})
 		b.start()
-		b.at(10 * time.Second)
-		require.Equal(t, [2]int32{4, 1}, b.budget("web"))
+		b.advanceTo(10 * time.Second)
+		require.Equal(t, [2]int32{4, 1}, b.pdbCounts("web"))
 		pod := b.pod("web-1").DeepCopy()
 		change(pod)
 		b.server.Put(pod)
-		b.at(11 * time.Second)
-		require.Equal(t, [2]int32{3, 0}, b.budget("web"), name)
+		b.advanceTo(11 * time.Second)
+		require.Equal(t, [2]int32{3, 0}, b.pdbCounts("web"), name)
 	}
 }
 
 // The API server records an eviction in the PDB's status and then deletes the pod. If the deletion fails, the pod
 // counts as healthy again after two minutes (DeletionTimeout), and the PDB allows another eviction.
-func TestAnEvictionThatCameToNothingCountsForTwoMinutes(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+func TestFailedEvictionCountsAgainstPDBForTwoMinutes(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
 	b.addNodes(1)
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
-	b.addBudget(policyv1.PodDisruptionBudgetStatus{DisruptedPods: map[string]metav1.Time{"web-1": now}})
+	b.addPDB(policyv1.PodDisruptionBudgetStatus{DisruptedPods: map[string]metav1.Time{"web-1": now}})
 	b.start()
-	b.at(119 * time.Second)
-	require.Equal(t, [2]int32{3, 0}, b.budget("web"))
-	b.at(121 * time.Second)
-	require.Equal(t, [2]int32{4, 1}, b.budget("web"))
+	b.advanceTo(119 * time.Second)
+	require.Equal(t, [2]int32{3, 0}, b.pdbCounts("web"))
+	b.advanceTo(121 * time.Second)
+	require.Equal(t, [2]int32{4, 1}, b.pdbCounts("web"))
 }
 
 // PDB percentages refer to the desired replicas, not to the remaining pods, and are rounded up.
-func TestPercentagesOfABudgetAreOfTheWantedReplicas(t *testing.T) {
+func TestPDBPercentagesReferToDesiredReplicas(t *testing.T) {
 	for _, spec := range []policyv1.PodDisruptionBudgetSpec{
 		{MinAvailable: &intstr.IntOrString{Type: intstr.String, StrVal: "50%"}},   // 4 of 7 pods must be healthy
 		{MaxUnavailable: &intstr.IntOrString{Type: intstr.String, StrVal: "30%"}}, // 3 of 7 pods may be unavailable
 	} {
-		b := newBench(t, 1, "v1.36")
+		b := newFixture(t, 1, "v1.36")
 		b.runNewPods(b.addNodes(1)...)
 		b.addReplicaSet("web", 7)
 		spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
 		b.server.Put(&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web",
 			Generation: 1}, Spec: spec})
 		b.start()
-		b.at(10 * time.Second)
-		require.Equal(t, [2]int32{7, 3}, b.budget("web"), "%+v", spec)
+		b.advanceTo(10 * time.Second)
+		require.Equal(t, [2]int32{7, 3}, b.pdbCounts("web"), "%+v", spec)
 		b.server.Fail = func(r *api.Request) error {
 			if r.Verb == api.Create && r.Resource == api.Pods {
 				return errors.New("no more pods")
@@ -96,16 +96,16 @@ func TestPercentagesOfABudgetAreOfTheWantedReplicas(t *testing.T) {
 		for _, pod := range b.pods()[:3] {
 			b.server.Remove(pod)
 		}
-		b.at(20 * time.Second)
-		require.Equal(t, [2]int32{4, 0}, b.budget("web"), "%+v", spec)
+		b.advanceTo(20 * time.Second)
+		require.Equal(t, [2]int32{4, 0}, b.pdbCounts("web"), "%+v", spec)
 	}
 }
 
 // If a pod's controller does not exist, the desired replica count is unknown and the PDB allows no disruptions.
-func TestABudgetThatCannotBeCountedAllowsNothing(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+func TestPDBWithUnknownScaleAllowsNoDisruptions(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
 	b.addNodes(1)
-	b.addBudget(policyv1.PodDisruptionBudgetStatus{CurrentHealthy: 4, DesiredHealthy: 3, DisruptionsAllowed: 1})
+	b.addPDB(policyv1.PodDisruptionBudgetStatus{CurrentHealthy: 4, DesiredHealthy: 3, DisruptionsAllowed: 1})
 	pod := b.pod("web-1").DeepCopy()
 	yes := true
 	pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "example.com/v1", Kind: "Web", Name: "w", UID: "w",
@@ -116,6 +116,6 @@ func TestABudgetThatCannotBeCountedAllowsNothing(t *testing.T) {
 	budget.Spec.MinAvailable, budget.Spec.MaxUnavailable = nil, &one
 	b.server.Put(budget)
 	b.start()
-	b.at(10 * time.Second)
-	require.Equal(t, [2]int32{4, 0}, b.budget("web"))
+	b.advanceTo(10 * time.Second)
+	require.Equal(t, [2]int32{4, 0}, b.pdbCounts("web"))
 }

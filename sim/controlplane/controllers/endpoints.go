@@ -18,11 +18,11 @@ import (
 	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
-// Models kube-controller-manager's Endpoints controller (pkg/controller/endpoint, v1.36, K@1.20, K@1.31): each Service
+// Models kube-controller-manager's Endpoints controller (pkg/controller/endpoint, v1.36, v1.20, v1.31): each Service
 // with a selector gets an Endpoints object, which is deleted with the Service.
 
 // endpointsManagedByLabel marks the Endpoints that this controller manages (pkg/controller/endpoint LabelManagedBy).
-const managedEndpoints = "endpoints.kubernetes.io/managed-by"
+const endpointsManagedByLabel = "endpoints.kubernetes.io/managed-by"
 
 // endpointsController maintains the Endpoints of Services that have a selector.
 type endpointsController struct {
@@ -36,14 +36,14 @@ type endpointsController struct {
 
 // endpointsVersions tracks the resource versions of an Endpoints object.
 type endpointsVersions struct {
-	replaced string // version overwritten by the last write; a cache that still has it is stale
-	right    string // version that matched the pods at the last sync
+	stale    string // version overwritten by the last write; a cache that still has it is stale
+	upToDate string // version that matched the pods at the last sync
 }
 
 func newEndpointsController(m *manager, sp *servicePods) *endpointsController {
 	c := &endpointsController{manager: m, servicePods: sp, events: m.recorder("endpoint-controller"),
 		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), versions: map[api.Key]endpointsVersions{},
-		queue: sp.queue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
+		queue: sp.newQueue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
 	c.endpoints.Handle(controlplane.Handler[*corev1.Endpoints]{
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.queue.Add(api.KeyOf(e)) },
 	})
@@ -84,15 +84,15 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	current, exists := c.endpoints.Get(key)
 	if !exists {
 		current = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
-	} else if c.versions[key].replaced == current.ResourceVersion {
+	} else if c.versions[key].stale == current.ResourceVersion {
 		return fmt.Errorf("endpoints informer cache is out of date, resource version %s already processed for endpoints %s",
 			current.ResourceVersion, key)
 	}
-	pods, trigger := c.take(c.queue, service)
+	pods, trigger := c.takeChanges(c.queue, service)
 	_, over := current.Annotations[corev1.EndpointsOverCapacity] // truncated Endpoints cannot be updated incrementally
 	var subsets []corev1.EndpointSubset
 	amended := false
-	if pods.Changed != nil && !over && current.ResourceVersion == c.versions[key].right {
+	if pods.Changed != nil && !over && current.ResourceVersion == c.versions[key].upToDate {
 		subsets, amended = endpointslice.Amend(c.release, service, pods, current.Subsets)
 	}
 	if !amended {
@@ -102,13 +102,13 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 		subsets = endpointslice.Subsets(c.release, service, pods.List)
 	}
 	labels := c.labels(service)
-	if exists && !over && sameSubsets(current.Subsets, subsets) && sameButHeadless(current.Labels, labels) {
-		c.versions[key] = endpointsVersions{right: current.ResourceVersion}
-		c.queue.done(service)
+	if exists && !over && sameSubsets(current.Subsets, subsets) && labelsEqualIgnoringHeadless(current.Labels, labels) {
+		c.versions[key] = endpointsVersions{upToDate: current.ResourceVersion}
+		c.queue.markSynced(service)
 		return nil
 	}
 	next := &corev1.Endpoints{ObjectMeta: *current.ObjectMeta.DeepCopy(), Subsets: subsets}
-	next.Labels, next.Annotations = labels, ownAnnotations(current.Annotations)
+	next.Labels, next.Annotations = labels, cloneStringMap(current.Annotations)
 	annotateTrigger(next.Annotations, trigger)
 	delete(next.Annotations, corev1.EndpointsOverCapacity)
 	if c.release.EndpointsTruncated && endpointslice.Truncate(next.Subsets) {
@@ -119,18 +119,18 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 
 // labels returns the labels for the Endpoints of service.
 func (c *endpointsController) labels(service *corev1.Service) map[string]string {
-	labels := ownAnnotations(service.Labels)
+	labels := cloneStringMap(service.Labels)
 	delete(labels, corev1.IsHeadlessService)
 	if endpointslice.IsHeadless(service) {
 		labels[corev1.IsHeadlessService] = ""
 	}
 	if c.release.EndpointsManagedByLabel {
-		labels[managedEndpoints] = "endpoint-controller"
+		labels[endpointsManagedByLabel] = "endpoint-controller"
 	}
 	return labels
 }
 
-func sameButHeadless(a, b map[string]string) bool {
+func labelsEqualIgnoringHeadless(a, b map[string]string) bool {
 	a, b = maps.Clone(a), maps.Clone(b)
 	delete(a, corev1.IsHeadlessService)
 	delete(b, corev1.IsHeadlessService)
@@ -165,11 +165,11 @@ func (c *endpointsController) write(p *sim.Proc, service *corev1.Service, next *
 	}
 	written, err := send(p, c.client, next)
 	if err == nil {
-		c.versions[key] = endpointsVersions{right: written.ResourceVersion}
+		c.versions[key] = endpointsVersions{upToDate: written.ResourceVersion}
 		if exists && written.ResourceVersion != before { // an update of truncated Endpoints may be a no-op
-			c.versions[key] = endpointsVersions{replaced: before, right: written.ResourceVersion}
+			c.versions[key] = endpointsVersions{stale: before, upToDate: written.ResourceVersion}
 		}
-		c.queue.done(service)
+		c.queue.markSynced(service)
 	}
 	if err == nil || apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
 		return nil

@@ -15,21 +15,21 @@ import (
 	"ksim/sim/api"
 )
 
-func (b *bench) addService(name string, selector map[string]string) *corev1.Service {
+func (b *fixture) addService(name string, selector map[string]string) *corev1.Service {
 	return b.server.Put(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.ServiceSpec{Selector: selector, ClusterIP: "10.96.0.7", Ports: []corev1.ServicePort{{Port: 80,
 			Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(80)}}}}).(*corev1.Service)
 }
 
 // addBackendPod creates a ready pod with an IP address and the label app=web.
-func (b *bench) addServed(i int) {
+func (b *fixture) addBackendPod(i int) {
 	pod := b.addPod(fmt.Sprint("web-", i), "n1").DeepCopy()
 	pod.Labels = map[string]string{"app": "web"}
 	pod.Status.PodIP = fmt.Sprint("10.244.0.", i)
 	b.server.Put(pod)
 }
 
-func (b *bench) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
+func (b *fixture) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
 	for _, obj := range b.server.List(api.EndpointSlices) {
 		if s := obj.(*discoveryv1.EndpointSlice); s.Labels[discoveryv1.LabelServiceName] == service {
 			found = append(found, s)
@@ -41,13 +41,13 @@ func (b *bench) slicesOf(service string) (found []*discoveryv1.EndpointSlice) {
 // An external change to an EndpointSlice is reverted after one second. Deleting a Service deletes its Endpoints; its
 // slices are left to the garbage collector.
 func TestEndpointsFollowTheirService(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+	b := newFixture(t, 1, "v1.36")
 	b.addNodes(1)
-	b.addServed(1)
-	b.addServed(2)
+	b.addBackendPod(1)
+	b.addBackendPod(2)
 	service := b.addService("web", map[string]string{"app": "web"})
 	b.start()
-	b.at(10 * time.Second)
+	b.advanceTo(10 * time.Second)
 	require.Len(t, b.slicesOf("web"), 1)
 	require.Len(t, b.slicesOf("web")[0].Endpoints, 2)
 	endpoints := b.server.Get(api.Endpoints, "default", "web").(*corev1.Endpoints)
@@ -56,28 +56,28 @@ func TestEndpointsFollowTheirService(t *testing.T) {
 	edited := b.slicesOf("web")[0].DeepCopy()
 	edited.Endpoints, edited.Generation = nil, edited.Generation+1
 	b.server.Put(edited)
-	b.at(10900 * time.Millisecond)
+	b.advanceTo(10900 * time.Millisecond)
 	require.Empty(t, b.slicesOf("web")[0].Endpoints)
-	b.at(12 * time.Second)
+	b.advanceTo(12 * time.Second)
 	require.Len(t, b.slicesOf("web")[0].Endpoints, 2)
 
 	b.server.Remove(service)
-	b.at(13 * time.Second)
+	b.advanceTo(13 * time.Second)
 	require.Nil(t, b.server.Get(api.Endpoints, "default", "web"))
 }
 
 // Since v1.19, manually created Endpoints of a Service without a selector are mirrored to an EndpointSlice, which is
 // deleted with them.
-func TestHandMadeEndpointsAreMirrored(t *testing.T) {
+func TestManualEndpointsAreMirrored(t *testing.T) {
 	for _, version := range []string{"v1.18", "v1.19"} {
-		b := newBench(t, 1, version)
+		b := newFixture(t, 1, version)
 		b.addNodes(1)
 		b.addService("db", nil)
 		endpoints := b.server.Put(&corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db"},
 			Subsets: []corev1.EndpointSubset{{Addresses: []corev1.EndpointAddress{{IP: "192.0.2.7"}, {IP: "not an address"}},
 				Ports: []corev1.EndpointPort{{Port: 5432, Protocol: corev1.ProtocolTCP}}}}})
 		b.start()
-		b.at(10 * time.Second)
+		b.advanceTo(10 * time.Second)
 		if version == "v1.18" {
 			require.Empty(t, b.slicesOf("db"))
 			continue
@@ -86,7 +86,7 @@ func TestHandMadeEndpointsAreMirrored(t *testing.T) {
 		assert.Equal(t, []string{"192.0.2.7"}, b.slicesOf("db")[0].Endpoints[0].Addresses)
 		assert.Len(t, b.slicesOf("db")[0].Endpoints, 1)
 		b.server.Remove(endpoints)
-		b.at(12 * time.Second)
+		b.advanceTo(12 * time.Second)
 		require.Empty(t, b.slicesOf("db"))
 	}
 }

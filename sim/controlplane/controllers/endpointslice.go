@@ -34,7 +34,7 @@ const (
 	endpointRetries = 15
 	// sliceControllerName is the managed-by label value of the controller's slices (pkg/controller/endpointslice
 	// ControllerName).
-	sliceManager = "endpointslice-controller.k8s.io"
+	sliceControllerName = "endpointslice-controller.k8s.io"
 )
 
 var errStaleSlices = errors.New("EndpointSlice informer cache is out of date")
@@ -43,7 +43,7 @@ var errStaleSlices = errors.New("EndpointSlice informer cache is out of date")
 type endpointSliceController struct {
 	*manager
 	*servicePods
-	slices     *ownSlices
+	slices     *managedSlices
 	queue      *serviceQueue
 	reconciler endpointslice.Reconciler
 	events     *controlplane.Recorder
@@ -51,16 +51,16 @@ type endpointSliceController struct {
 
 func newEndpointSliceController(m *manager, sp *servicePods) *endpointSliceController {
 	c := &endpointSliceController{manager: m, servicePods: sp, events: m.recorder("endpoint-slice-controller"),
-		reconciler: endpointslice.Reconciler{Release: m.release, Controller: sliceManager,
-			Max: int(m.options.MaxEndpointsPerSlice), Node: func(name string) *corev1.Node {
+		reconciler: endpointslice.Reconciler{Release: m.release, Controller: sliceControllerName,
+			MaxPerSlice: int(m.options.MaxEndpointsPerSlice), Node: func(name string) *corev1.Node {
 				node, _ := m.nodes.Named("", name)
 				return node
 			}}}
 	limits := controlplane.DefaultRateLimits()
 	limits.Base, limits.Max = sliceBackoff, sliceBackoffMax
-	c.queue = sp.queue(limits, m.options.EndpointSliceUpdatesBatchPeriod)
-	c.slices = newOwnSlices(m, sliceManager, func(service api.Key) {
-		c.queue.AddAfter(service, max(sliceChangeDelay, c.queue.batch))
+	c.queue = sp.newQueue(limits, m.options.EndpointSliceUpdatesBatchPeriod)
+	c.slices = newManagedSlices(m, sliceControllerName, func(service api.Key) {
+		c.queue.AddAfter(service, max(sliceChangeDelay, c.queue.batchPeriod))
 	})
 	return c
 }
@@ -81,11 +81,11 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	if service.Spec.Type == corev1.ServiceTypeExternalName || len(service.Spec.Selector) == 0 {
 		return nil
 	}
-	existing, err := c.slices.of(key)
+	existing, err := c.slices.forService(key)
 	if err != nil {
 		return err
 	}
-	pods, trigger := c.take(c.queue, service)
+	pods, trigger := c.takeChanges(c.queue, service)
 	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) { // another client changed the slices, so recompute them from all pods
 		pods = endpointslice.Pods{List: c.podsOf(service)}
 	}
@@ -93,7 +93,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	change, skipped := c.reconciler.Reconcile(service, pods, existing)
 	for _, list := range [][]*discoveryv1.EndpointSlice{change.Create, change.Update} {
 		for _, slice := range list {
-			slice.Annotations = ownAnnotations(slice.Annotations)
+			slice.Annotations = cloneStringMap(slice.Annotations)
 			annotateTrigger(slice.Annotations, trigger)
 		}
 	}
@@ -110,12 +110,12 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 				key, err), Trace: sim.Event{Level: sim.Detail}})
 		return err
 	}
-	c.queue.done(service)
+	c.queue.markSynced(service)
 	return nil
 }
 
 // managedSlices caches and writes the EndpointSlices that one controller manages.
-type ownSlices struct {
+type managedSlices struct {
 	*manager
 	name      string
 	informer  *controlplane.Informer[*discoveryv1.EndpointSlice]
@@ -125,8 +125,8 @@ type ownSlices struct {
 
 // newManagedSlices returns the slices managed by the named controller. When another client modifies or deletes one,
 // changed is called with the key of its Service.
-func newOwnSlices(m *manager, name string, changed func(service api.Key)) *ownSlices {
-	own := &ownSlices{manager: m, name: name, tracker: endpointslice.NewTracker(),
+func newManagedSlices(m *manager, name string, changed func(service api.Key)) *managedSlices {
+	own := &managedSlices{manager: m, name: name, tracker: endpointslice.NewTracker(),
 		informer: informerFor[*discoveryv1.EndpointSlice](m, api.EndpointSlices)}
 	own.byService = own.informer.Index(func(s *discoveryv1.EndpointSlice) string {
 		if !own.manages(s) {
@@ -162,13 +162,13 @@ func newOwnSlices(m *manager, name string, changed func(service api.Key)) *ownSl
 	return own
 }
 
-func (own *ownSlices) manages(s *discoveryv1.EndpointSlice) bool {
+func (own *managedSlices) manages(s *discoveryv1.EndpointSlice) bool {
 	return s.Labels[discoveryv1.LabelManagedBy] == own.name
 }
 
 // forService returns a Service's slices, sorted by name and excluding those being deleted. It returns an error if the
 // cache has not yet seen the controller's own writes.
-func (own *ownSlices) of(service api.Key) ([]*discoveryv1.EndpointSlice, error) {
+func (own *managedSlices) forService(service api.Key) ([]*discoveryv1.EndpointSlice, error) {
 	list := slices.DeleteFunc(own.byService.Get(service.String()), func(s *discoveryv1.EndpointSlice) bool {
 		return s.DeletionTimestamp != nil
 	})
@@ -180,7 +180,7 @@ func (own *ownSlices) of(service api.Key) ([]*discoveryv1.EndpointSlice, error) 
 }
 
 // write applies change one request at a time and stops at the first error. owner is used in error messages.
-func (own *ownSlices) write(p *sim.Proc, owner string, change endpointslice.Change) error {
+func (own *managedSlices) write(p *sim.Proc, owner string, change endpointslice.Change) error {
 	cause := own.kernel.Cause()
 	for _, slice := range change.Create {
 		p.Because(cause)

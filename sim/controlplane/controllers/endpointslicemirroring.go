@@ -18,8 +18,8 @@ import (
 const (
 	// Maximum retry delay and name of the mirroring controller (pkg/controller/endpointslicemirroring maxSyncBackOff and
 	// ControllerName).
-	mirroringBackoffMax = 100 * sliceBackoff
-	mirroringManager    = "endpointslicemirroring-controller.k8s.io"
+	mirroringBackoffMax     = 100 * sliceBackoff
+	mirroringControllerName = "endpointslicemirroring-controller.k8s.io"
 )
 
 // endpointSliceMirroring is the controller that mirrors user-managed Endpoints to EndpointSlices.
@@ -27,7 +27,7 @@ type endpointSliceMirroring struct {
 	*manager
 	services  *controlplane.Informer[*corev1.Service]
 	endpoints *controlplane.Informer[*corev1.Endpoints]
-	slices    *ownSlices
+	slices    *managedSlices
 	queue     *controlplane.WorkQueue[api.Key]
 	events    *controlplane.Recorder
 }
@@ -57,7 +57,7 @@ func newEndpointSliceMirroring(m *manager, sp *servicePods) *endpointSliceMirror
 		},
 		OnDelete: func(s *corev1.Service, _ bool) { queue(s) },
 	})
-	c.slices = newOwnSlices(m, mirroringManager, func(service api.Key) {
+	c.slices = newManagedSlices(m, mirroringControllerName, func(service api.Key) {
 		c.queue.AddAfter(service, m.options.MirroringUpdatesBatchPeriod)
 	})
 	return c
@@ -70,22 +70,22 @@ func (c *endpointSliceMirroring) run() {
 }
 
 func (c *endpointSliceMirroring) endpointsChanged(old, e *corev1.Endpoints) {
-	if isMirrored(old) || isMirrored(e) {
+	if shouldMirror(old) || shouldMirror(e) {
 		c.queue.Add(api.KeyOf(e))
 	}
 }
 
 // shouldMirror reports whether e is eligible for mirroring. It does not check whether the Service has a selector.
-func isMirrored(e *corev1.Endpoints) bool {
+func shouldMirror(e *corev1.Endpoints) bool {
 	return e.Labels[discoveryv1.LabelSkipMirror] != "true" && !isLock(e)
 }
 
 func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 	endpoints, ok := c.endpoints.Get(key)
 	service, served := c.services.Get(key)
-	if !ok || !isMirrored(endpoints) || !served || len(service.Spec.Selector) > 0 {
+	if !ok || !shouldMirror(endpoints) || !served || len(service.Spec.Selector) > 0 {
 		c.slices.tracker.DeleteService(key)
-		existing, err := c.slices.of(key)
+		existing, err := c.slices.forService(key)
 		if err != nil {
 			return err
 		}
@@ -93,11 +93,11 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 		c.slices.tracker.DeleteService(key)
 		return err
 	}
-	existing, err := c.slices.of(key)
+	existing, err := c.slices.forService(key)
 	if err != nil {
 		return err
 	}
-	change, skipped := endpointslice.Mirror(endpoints, existing, mirroringManager,
+	change, skipped := endpointslice.Mirror(endpoints, existing, mirroringControllerName,
 		int(c.options.MirroringMaxEndpointsPerSubset))
 	warn := func(reason, message string) {
 		c.events.Record(controlplane.Event{Resource: api.Endpoints, Object: endpoints, Type: corev1.EventTypeWarning,

@@ -17,21 +17,21 @@ import (
 
 const (
 	// ephemeralVolumesMinor is the first minor release that enables the GenericEphemeralVolume feature gate by default.
-	ephemeralVolumesFrom = 21
+	ephemeralVolumesMinor = 21
 	// ephemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
 	ephemeralVolumeSyncs = 5
 )
 
 // ephemeralVolumeController creates the PersistentVolumeClaims of generic ephemeral volumes.
-type ephemeralVolumes struct {
+type ephemeralVolumeController struct {
 	*manager
 	claims *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	queue  *controlplane.WorkQueue[api.Key]
 	events *controlplane.Recorder
 }
 
-func newEphemeralVolumes(m *manager) *ephemeralVolumes {
-	c := &ephemeralVolumes{manager: m,
+func newEphemeralVolumeController(m *manager) *ephemeralVolumeController {
+	c := &ephemeralVolumeController{manager: m,
 		claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("ephemeral_volume")}
@@ -50,14 +50,14 @@ func newEphemeralVolumes(m *manager) *ephemeralVolumes {
 	return c
 }
 
-func (c *ephemeralVolumes) run() {
+func (c *ephemeralVolumeController) run() {
 	c.whenSynced("ephemeral-volume", func(*sim.Proc) {
 		c.queue.RunRetrying("ephemeral-volume", ephemeralVolumeSyncs, 0, c.sync)
 	}, c.pods, c.claims)
 }
 
 // enqueue queues pod if it has ephemeral volumes and is not being deleted.
-func (c *ephemeralVolumes) enqueue(pod *corev1.Pod) {
+func (c *ephemeralVolumeController) enqueue(pod *corev1.Pod) {
 	for i := range pod.Spec.Volumes {
 		if pod.Spec.Volumes[i].Ephemeral != nil && pod.DeletionTimestamp == nil {
 			c.queue.Add(api.KeyOf(pod))
@@ -66,7 +66,7 @@ func (c *ephemeralVolumes) enqueue(pod *corev1.Pod) {
 	}
 }
 
-func (c *ephemeralVolumes) sync(p *sim.Proc, key api.Key) error {
+func (c *ephemeralVolumeController) sync(p *sim.Proc, key api.Key) error {
 	pod, ok := c.pods.Get(key)
 	if !ok || pod.DeletionTimestamp != nil {
 		return nil
@@ -90,10 +90,10 @@ func (c *ephemeralVolumes) sync(p *sim.Proc, key api.Key) error {
 
 // createClaim creates the claim for an ephemeral volume if it does not exist. It returns an error if a claim with that
 // name is not owned by the pod.
-func (c *ephemeralVolumes) createClaim(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+func (c *ephemeralVolumeController) createClaim(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	name, _ := api.ClaimName(pod, v)
 	if claim, exists := c.claims.Named(pod.Namespace, name); exists {
-		return api.OwnsClaim(pod, claim)
+		return api.CheckClaimOwner(pod, claim)
 	}
 	template := v.Ephemeral.VolumeClaimTemplate.DeepCopy()
 	claim := &corev1.PersistentVolumeClaim{Spec: template.Spec, ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace,

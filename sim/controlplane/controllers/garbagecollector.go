@@ -21,9 +21,9 @@ import (
 // garbageCollector deletes objects whose owners no longer exist.
 type garbageCollector struct {
 	*manager
-	graph
+	ownerGraph
 	recorder *controlplane.Recorder
-	monitors monitors
+	monitors gcMonitors
 	toDelete *controlplane.WorkQueue[types.UID]
 	toOrphan *controlplane.WorkQueue[types.UID]
 }
@@ -34,15 +34,15 @@ func newGarbageCollector(m *manager) *garbageCollector {
 	gc := &garbageCollector{manager: m, recorder: m.recorder("garbage-collector-controller"),
 		toDelete: controlplane.NewWorkQueue[types.UID](m.scope, controlplane.DefaultRateLimits()),
 		toOrphan: controlplane.NewWorkQueue[types.UID](m.scope, controlplane.DefaultRateLimits())}
-	gc.graph = graph{gc: gc, items: map[types.UID]*gcItem{}, gone: map[reference]sim.EventID{}}
-	gc.monitors.begin(gc)
+	gc.ownerGraph = ownerGraph{gc: gc, items: map[types.UID]*gcItem{}, absentOwners: map[ownerIdentity]sim.EventID{}}
+	gc.monitors.watchBuiltins(gc)
 	return gc
 }
 
 func (gc *garbageCollector) run() {
 	gc.whenSynced("garbagecollector", func(p *sim.Proc) {
 		gc.monitors.discover()
-		controlplane.WaitForSync(p, gc.monitors.ofDefinitions()...)
+		controlplane.WaitForSync(p, gc.monitors.customInformers()...)
 		gc.toDelete.RunRetrying("gc-delete", int(gc.options.ConcurrentGCSyncs), 0, gc.attemptToDelete)
 		gc.toOrphan.RunRetrying("gc-orphan", int(gc.options.ConcurrentGCSyncs), 0, gc.attemptToOrphan)
 	}, gc.monitors.builtin...)
@@ -71,7 +71,7 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 		return nil
 	}
 	if item.virtual {
-		return gc.lookUp(p, item)
+		return gc.verifyVirtualOwner(p, item)
 	}
 	cause := gc.kernel.Cause()
 	latest, err := gc.fetch(p, item.resource, item.key, uid)
@@ -80,7 +80,7 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 	}
 	gc.kernel.Because(cause)
 	if latest == nil {
-		gc.vanish(uid)
+		gc.removeItem(uid)
 		return nil
 	}
 	if item.deletingDependents {
@@ -95,7 +95,7 @@ func (gc *garbageCollector) attemptToDelete(p *sim.Proc, uid types.UID) error {
 
 // verifyVirtualOwner checks whether an owner that no informer has reported exists. The check is retried until an
 // informer reports the owner or it is found to be absent, because informers can miss short-lived objects.
-func (gc *garbageCollector) lookUp(p *sim.Proc, item *gcItem) error {
+func (gc *garbageCollector) verifyVirtualOwner(p *sim.Proc, item *gcItem) error {
 	resource, key, err := gc.locate(item.reference.kind, item.reference.key)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (gc *garbageCollector) lookUp(p *sim.Proc, item *gcItem) error {
 	case err != nil:
 		return err
 	case latest == nil:
-		gc.absent(item)
+		gc.removeIfVirtual(item)
 		return nil
 	case item.virtual:
 		return fmt.Errorf("no informer has shown %s yet", key)
@@ -133,18 +133,18 @@ func (gc *garbageCollector) locate(gvk schema.GroupVersionKind, key api.Key) (*a
 }
 
 // classifiedOwners is the result of resolving an object's owner references (classifyReferences).
-type ownersOf struct {
+type classifiedOwners struct {
 	solid   []metav1.OwnerReference // owners that exist and are not in foreground deletion
 	waiting bool                    // some owner is waiting for its dependents to be deleted
 	invalid bool                    // a cluster-scoped object refers to a namespaced owner
 }
 
-func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.OwnerReference) (ownersOf, error) {
-	var found ownersOf
+func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.OwnerReference) (classifiedOwners, error) {
+	var found classifiedOwners
 	cause := gc.kernel.Cause()
 	for _, ref := range refs {
-		to := referenceOf(ref, item.key.Namespace)
-		if event, gone := gc.gone[to]; gone {
+		to := ownerIdentityOf(ref, item.key.Namespace)
+		if event, gone := gc.absentOwners[to]; gone {
 			gc.kernel.Because(event)
 			continue
 		}
@@ -162,7 +162,7 @@ func (gc *garbageCollector) classify(p *sim.Proc, item *gcItem, refs []metav1.Ow
 		case err != nil:
 			return found, err
 		case owner == nil:
-			gc.gone[to] = cause
+			gc.absentOwners[to] = cause
 		case owner.GetDeletionTimestamp() != nil && hasFinalizer(owner, metav1.FinalizerDeleteDependents):
 			found.waiting = true
 			cause = api.CauseOf(gc.kernel, owner)
@@ -191,7 +191,7 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 		return gc.update(p, item.resource, copied)
 	case found.waiting && len(item.dependents) > 0:
 		policy = metav1.DeletePropagationForeground
-		if err := gc.breakCircle(p, item, latest); err != nil {
+		if err := gc.breakCycle(p, item, latest); err != nil {
 			return err
 		}
 	case hasFinalizer(latest, metav1.FinalizerOrphanDependents):
@@ -213,7 +213,7 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 
 // breakCycle clears blockOwnerDeletion on item's owner references if one of its dependents is itself in foreground
 // deletion. Otherwise a reference cycle could deadlock.
-func (gc *garbageCollector) breakCircle(p *sim.Proc, item *gcItem, latest api.Object) error {
+func (gc *garbageCollector) breakCycle(p *sim.Proc, item *gcItem, latest api.Object) error {
 	if !slices.ContainsFunc(item.dependents, func(d *gcItem) bool { return d.deletingDependents }) {
 		return nil
 	}
@@ -230,7 +230,7 @@ func (gc *garbageCollector) breakCircle(p *sim.Proc, item *gcItem, latest api.Ob
 func (gc *garbageCollector) processDeletingDependents(p *sim.Proc, item *gcItem, latest api.Object) error {
 	blocked := false
 	for _, d := range item.dependents {
-		if ref := findOwner(d.owners, item.uid); ref == nil || !blocks(*ref) {
+		if ref := findOwner(d.owners, item.uid); ref == nil || !blocksOwnerDeletion(*ref) {
 			continue
 		}
 		blocked = true

@@ -17,14 +17,14 @@ import (
 
 // ownerIdentity identifies an owner as a dependent's owner reference describes it. A namespaced owner is in the
 // dependent's namespace.
-type reference struct {
+type ownerIdentity struct {
 	kind schema.GroupVersionKind
 	key  api.Key
 	uid  types.UID
 }
 
-func referenceOf(ref metav1.OwnerReference, namespace string) reference {
-	return reference{schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind), api.Key{Namespace: namespace, Name: ref.Name},
+func ownerIdentityOf(ref metav1.OwnerReference, namespace string) ownerIdentity {
+	return ownerIdentity{schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind), api.Key{Namespace: namespace, Name: ref.Name},
 		ref.UID}
 }
 
@@ -33,7 +33,7 @@ type gcItem struct {
 	resource           *api.Resource // nil for a virtual item
 	key                api.Key
 	uid                types.UID
-	reference          reference // for a virtual item, the first owner reference that named it
+	reference          ownerIdentity // for a virtual item, the first owner reference that named it
 	owners             []metav1.OwnerReference
 	dependents         []*gcItem // objects that this item owns, in the order they were observed
 	virtual            bool
@@ -43,16 +43,16 @@ type gcItem struct {
 }
 
 // ownerGraph is the garbage collector's graph of owners and dependents.
-type graph struct {
-	gc    *garbageCollector
-	items map[types.UID]*gcItem
-	gone  map[reference]sim.EventID // owners known not to exist (absentOwnerCache), with the trace event that removed them
+type ownerGraph struct {
+	gc           *garbageCollector
+	items        map[types.UID]*gcItem
+	absentOwners map[ownerIdentity]sim.EventID // owners known not to exist (absentOwnerCache), with the trace event that removed them
 }
 
 // handleUpdate applies an object update to the graph if it affects ownership or deletion.
-func (g *graph) changed(resource *api.Resource, old, obj api.Object) {
+func (g *ownerGraph) handleUpdate(resource *api.Resource, old, obj api.Object) {
 	if old.GetUID() != obj.GetUID() { // recreated with the same name while the watch was down
-		g.vanish(old.GetUID())
+		g.removeItem(old.GetUID())
 	} else if obj.GetDeletionTimestamp() == nil && sameOwners(old.GetOwnerReferences(), obj.GetOwnerReferences()) {
 		return
 	}
@@ -61,17 +61,17 @@ func (g *graph) changed(resource *api.Resource, old, obj api.Object) {
 
 func sameOwners(a, b []metav1.OwnerReference) bool {
 	return slices.EqualFunc(a, b, func(x, y metav1.OwnerReference) bool {
-		return x.UID == y.UID && blocks(x) == blocks(y)
+		return x.UID == y.UID && blocksOwnerDeletion(x) == blocksOwnerDeletion(y)
 	})
 }
 
 // blocksOwnerDeletion reports whether ref makes the owner's foreground deletion wait for the dependent.
-func blocks(ref metav1.OwnerReference) bool {
+func blocksOwnerDeletion(ref metav1.OwnerReference) bool {
 	return ref.BlockOwnerDeletion != nil && *ref.BlockOwnerDeletion
 }
 
 // observe updates the graph with an object's current state (GraphBuilder.processGraphChanges).
-func (g *graph) observe(resource *api.Resource, obj api.Object) {
+func (g *ownerGraph) observe(resource *api.Resource, obj api.Object) {
 	item := g.items[obj.GetUID()]
 	if item == nil {
 		item = &gcItem{uid: obj.GetUID()}
@@ -81,7 +81,7 @@ func (g *graph) observe(resource *api.Resource, obj api.Object) {
 	if item.virtual {
 		item.virtual = false
 		for _, d := range item.dependents {
-			g.verify(d, item)
+			g.verifyOwnerRef(d, item)
 		}
 	}
 	g.setOwners(item, obj.GetOwnerReferences())
@@ -119,7 +119,7 @@ func findOwner(owners []metav1.OwnerReference, uid types.UID) *metav1.OwnerRefer
 }
 
 // setOwners links item to its owners. An unknown owner is added as a virtual item and queued to check that it exists.
-func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
+func (g *ownerGraph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 	before := item.owners
 	item.owners = owners
 	for _, ref := range before {
@@ -128,7 +128,7 @@ func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		case owner == nil:
 		case now == nil:
 			g.unlink(owner, item)
-		case blocks(ref) && !blocks(*now) && owner.deletingDependents:
+		case blocksOwnerDeletion(ref) && !blocksOwnerDeletion(*now) && owner.deletingDependents:
 			g.gc.toDelete.Add(owner.uid)
 		}
 	}
@@ -138,8 +138,8 @@ func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		}
 		owner := g.items[ref.UID]
 		if owner == nil {
-			to := referenceOf(ref, item.key.Namespace)
-			if _, gone := g.gone[to]; gone {
+			to := ownerIdentityOf(ref, item.key.Namespace)
+			if _, gone := g.absentOwners[to]; gone {
 				g.gc.toDelete.Add(item.uid)
 				continue
 			}
@@ -149,8 +149,8 @@ func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		}
 		owner.dependents = append(owner.dependents, item)
 		if !owner.virtual {
-			g.verify(item, owner)
-		} else if owner.reference != referenceOf(ref, item.key.Namespace) {
+			g.verifyOwnerRef(item, owner)
+		} else if owner.reference != ownerIdentityOf(ref, item.key.Namespace) {
 			g.gc.toDelete.Add(item.uid)
 		}
 	}
@@ -158,7 +158,7 @@ func (g *graph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 
 // verifyOwnerRef queues item for deletion if its reference has the owner's UID but a different kind, name or namespace.
 // The item survives only if it has another owner.
-func (g *graph) verify(item, owner *gcItem) {
+func (g *ownerGraph) verifyOwnerRef(item, owner *gcItem) {
 	ref := findOwner(item.owners, owner.uid)
 	if ref == nil {
 		return
@@ -171,7 +171,7 @@ func (g *graph) verify(item, owner *gcItem) {
 	g.gc.toDelete.Add(item.uid)
 }
 
-func (g *graph) unlink(owner, item *gcItem) {
+func (g *ownerGraph) unlink(owner, item *gcItem) {
 	owner.dependents = slices.DeleteFunc(owner.dependents, func(d *gcItem) bool { return d == item })
 	if owner.deletingDependents {
 		g.gc.toDelete.Add(owner.uid)
@@ -179,15 +179,15 @@ func (g *graph) unlink(owner, item *gcItem) {
 }
 
 // removeIfVirtual removes a virtual owner that turned out not to exist.
-func (g *graph) absent(item *gcItem) {
+func (g *ownerGraph) removeIfVirtual(item *gcItem) {
 	if item.virtual {
-		g.vanish(item.uid)
+		g.removeItem(item.uid)
 	}
 }
 
 // removeItem removes an object from the graph. It queues the object's dependents for deletion and requeues any owners
 // that were waiting for it.
-func (g *graph) vanish(uid types.UID) {
+func (g *ownerGraph) removeItem(uid types.UID) {
 	item := g.items[uid]
 	if item == nil {
 		return
@@ -196,7 +196,7 @@ func (g *graph) vanish(uid types.UID) {
 	cause := g.gc.kernel.Cause()
 	for _, d := range item.dependents {
 		if ref := findOwner(d.owners, uid); ref != nil {
-			g.gone[referenceOf(*ref, d.key.Namespace)] = cause
+			g.absentOwners[ownerIdentityOf(*ref, d.key.Namespace)] = cause
 		}
 		g.gc.toDelete.Add(d.uid)
 	}

@@ -22,14 +22,14 @@ import (
 const discoveryPeriod = 30 * time.Second
 
 // gcMonitors holds the informers that feed the garbage collector's ownership graph.
-type monitors struct {
-	gc          *garbageCollector
-	builtin     []controlplane.Syncer
-	definitions *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
-	custom      []customMonitor                    // monitors of custom resources, in discovery order
-	served      []*api.Resource                    // custom resources found by the last discovery
-	since       sim.Time                           // time of the first discovery
-	look        sim.Timer
+type gcMonitors struct {
+	gc             *garbageCollector
+	builtin        []controlplane.Syncer
+	definitions    *controlplane.Informer[api.Object] // CustomResourceDefinitions; nil if the release has none
+	custom         []customMonitor                    // monitors of custom resources, in discovery order
+	served         []*api.Resource                    // custom resources found by the last discovery
+	firstDiscovery sim.Time                           // time of the first discovery
+	discoveryTimer sim.Timer
 }
 
 type customMonitor struct {
@@ -38,19 +38,19 @@ type customMonitor struct {
 }
 
 // untypedInformer is the part of an informer that a garbage collector monitor needs, independent of object type.
-type informer interface {
+type untypedInformer interface {
 	controlplane.Syncer
 	HandleAny(controlplane.Handler[api.Object])
 }
 
 // watchBuiltins connects the graph to informers for all built-in resources of the release.
-func (m *monitors) begin(gc *garbageCollector) {
+func (m *gcMonitors) watchBuiltins(gc *garbageCollector) {
 	m.gc = gc
 	for _, resource := range gc.release.Resources() {
 		if resource == api.Events { // Events are ignored (DefaultIgnoredResources in graph_builder.go)
 			continue
 		}
-		shared, ok := gc.shared.byType[resource].(informer)
+		shared, ok := gc.shared.byType[resource].(untypedInformer)
 		if !ok {
 			shared = informerFor[api.Object](gc.manager, resource)
 		}
@@ -62,28 +62,28 @@ func (m *monitors) begin(gc *garbageCollector) {
 	}
 }
 
-func (m *monitors) watch(resource *api.Resource, inf informer) {
+func (m *gcMonitors) watch(resource *api.Resource, inf untypedInformer) {
 	gc := m.gc
 	handler := controlplane.Handler[api.Object]{
 		OnAdd:    func(obj api.Object) { gc.observe(resource, obj) },
-		OnUpdate: func(old, obj api.Object) { gc.changed(resource, old, obj) },
-		OnDelete: func(last api.Object, _ bool) { gc.vanish(last.GetUID()) },
+		OnUpdate: func(old, obj api.Object) { gc.handleUpdate(resource, old, obj) },
+		OnDelete: func(last api.Object, _ bool) { gc.removeItem(last.GetUID()) },
 	}
 	inf.HandleAny(handler)
 }
 
 // discover finds the current custom resources, and schedules another discovery whenever a CustomResourceDefinition
 // changes.
-func (m *monitors) discover() {
+func (m *gcMonitors) discover() {
 	if m.definitions == nil {
 		return
 	}
-	m.since = m.gc.kernel.Now()
+	m.firstDiscovery = m.gc.kernel.Now()
 	m.sync()
 	later := func() {
-		if !m.look.Pending() {
-			periods := m.gc.kernel.Now().Sub(m.since)/discoveryPeriod + 1
-			m.look = m.gc.scope.At(m.since.Add(periods*discoveryPeriod), "discovery", m.sync)
+		if !m.discoveryTimer.Pending() {
+			periods := m.gc.kernel.Now().Sub(m.firstDiscovery)/discoveryPeriod + 1
+			m.discoveryTimer = m.gc.scope.At(m.firstDiscovery.Add(periods*discoveryPeriod), "discovery", m.sync)
 		}
 	}
 	m.definitions.Handle(controlplane.Handler[api.Object]{OnAdd: func(api.Object) { later() },
@@ -92,15 +92,15 @@ func (m *monitors) discover() {
 }
 
 // sync starts an informer for each new custom resource and stops the informers of removed ones (resyncMonitors).
-func (m *monitors) sync() {
+func (m *gcMonitors) sync() {
 	m.served = nil
 	kept := m.custom[:0:0]
 	for _, obj := range m.definitions.List() {
-		d, _, err := crd.Read(obj.(*unstructured.Unstructured))
-		if err != nil || !d.True(crd.Established) || d.Preferred() == nil {
+		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
+		if err != nil || !d.IsConditionTrue(crd.Established) || d.PreferredVersion() == nil {
 			continue
 		}
-		resource := api.CustomResource(d, d.Preferred())
+		resource := api.CustomResource(d, d.PreferredVersion())
 		m.served = append(m.served, resource)
 		at := slices.IndexFunc(m.custom, func(c customMonitor) bool {
 			return c.resource.Prefix == resource.Prefix && c.resource.GVK == resource.GVK
@@ -122,7 +122,7 @@ func (m *monitors) sync() {
 }
 
 // customInformers returns the informers of custom resources.
-func (m *monitors) ofDefinitions() []controlplane.Syncer {
+func (m *gcMonitors) customInformers() []controlplane.Syncer {
 	var all []controlplane.Syncer
 	for _, c := range m.custom {
 		all = append(all, c.informer)

@@ -25,13 +25,13 @@ type revisionHistory struct {
 	*manager
 	revisions *controlplane.Informer[*appsv1.ControllerRevision]
 	byOwner   *controlplane.Index[*appsv1.ControllerRevision]
-	known     map[types.UID]knownRevision
+	cache     map[types.UID]cachedRevision
 	templates map[types.UID]*corev1.PodTemplateSpec // decoded pod templates, by ControllerRevision UID
 }
 
 // cachedRevision is the revision computed for one generation of an owner. It is cached because hashing a template is
 // slow.
-type knownRevision struct {
+type cachedRevision struct {
 	generation int64
 	name, hash string
 	data       []byte
@@ -39,7 +39,7 @@ type knownRevision struct {
 
 func newRevisionHistory(m *manager) *revisionHistory {
 	h := &revisionHistory{manager: m, revisions: informerFor[*appsv1.ControllerRevision](m, api.ControllerRevisions),
-		known: map[types.UID]knownRevision{}, templates: map[types.UID]*corev1.PodTemplateSpec{}}
+		cache: map[types.UID]cachedRevision{}, templates: map[types.UID]*corev1.PodTemplateSpec{}}
 	h.byOwner = h.revisions.Index(ownerOrOrphan[*appsv1.ControllerRevision])
 	h.revisions.Handle(controlplane.Handler[*appsv1.ControllerRevision]{
 		OnDelete: func(r *appsv1.ControllerRevision, _ bool) { delete(h.templates, r.UID) },
@@ -48,7 +48,7 @@ func newRevisionHistory(m *manager) *revisionHistory {
 }
 
 // revisionsOf returns the ControllerRevisions of owner, oldest first. It adopts matching orphans.
-func (h *revisionHistory) of(p *sim.Proc, owner api.Object,
+func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 	selector *metav1.LabelSelector) ([]*appsv1.ControllerRevision, error) {
 	found := h.byOwner.Get(string(owner.GetUID()))
 	if orphans := h.byOwner.Get(orphansOf(owner.GetNamespace())); len(orphans) > 0 {
@@ -72,17 +72,17 @@ func (h *revisionHistory) of(p *sim.Proc, owner api.Object,
 // daemonSetRevision returns the hash of a DaemonSet's template, after ensuring that its ControllerRevision exists and
 // is the newest.
 func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (string, error) {
-	k, ok := h.known[ds.UID]
+	k, ok := h.cache[ds.UID]
 	if !ok || k.generation != ds.Generation {
 		data, err := api.RevisionData(&ds.Spec.Template)
 		if err != nil {
 			return "", fmt.Errorf("revision of %s: %w", api.KeyOf(ds), err)
 		}
 		hash := api.ComputeHash(&ds.Spec.Template, ds.Status.CollisionCount)
-		k = knownRevision{generation: ds.Generation, name: ds.Name + "-" + hash, hash: hash, data: data}
-		h.known[ds.UID] = k
+		k = cachedRevision{generation: ds.Generation, name: ds.Name + "-" + hash, hash: hash, data: data}
+		h.cache[ds.UID] = k
 	}
-	revisions, err := h.of(p, ds, ds.Spec.Selector)
+	revisions, err := h.revisionsOf(p, ds, ds.Spec.Selector)
 	if err != nil {
 		return "", err
 	}
@@ -94,7 +94,7 @@ func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (
 // update revision for its template. It ensures that the update revision exists and is the newest.
 func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.StatefulSet) (all []*appsv1.ControllerRevision,
 	current, update *appsv1.ControllerRevision, err error) {
-	k, ok := h.known[set.UID]
+	k, ok := h.cache[set.UID]
 	if !ok || k.generation != set.Generation {
 		data, err := api.RevisionData(&set.Spec.Template)
 		if err != nil {
@@ -105,10 +105,10 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 			collisions = *set.Status.CollisionCount
 		}
 		hash := api.RevisionHash(data, &collisions)
-		k = knownRevision{generation: set.Generation, name: set.Name + "-" + hash, hash: hash, data: data}
-		h.known[set.UID] = k
+		k = cachedRevision{generation: set.Generation, name: set.Name + "-" + hash, hash: hash, data: data}
+		h.cache[set.UID] = k
 	}
-	if all, err = h.of(p, set, set.Spec.Selector); err != nil {
+	if all, err = h.revisionsOf(p, set, set.Spec.Selector); err != nil {
 		return nil, nil, nil, err
 	}
 	if update, err = h.ensure(p, set, &set.Spec.Template, all); err != nil {
@@ -126,7 +126,7 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 // ensure makes the cached revision of owner its newest ControllerRevision, creating it if necessary.
 func (h *revisionHistory) ensure(p *sim.Proc, owner api.Object, template *corev1.PodTemplateSpec,
 	revisions []*appsv1.ControllerRevision) (*appsv1.ControllerRevision, error) {
-	k, newest := h.known[owner.GetUID()], int64(0)
+	k, newest := h.cache[owner.GetUID()], int64(0)
 	var found *appsv1.ControllerRevision
 	for _, r := range revisions {
 		newest = max(newest, r.Revision)

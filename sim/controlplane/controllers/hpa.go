@@ -49,49 +49,49 @@ type hpa = autoscalingv2.HorizontalPodAutoscaler
 // hpaController scales workloads according to their HorizontalPodAutoscalers.
 type hpaController struct {
 	*manager
-	scalers   countable
-	podsByNS  *controlplane.Index[*corev1.Pod]
-	queue     *controlplane.WorkQueue[api.Key]
-	events    *controlplane.Recorder
-	histories map[api.Key]*scaleHistory
+	autoscalers listerInformer
+	podsByNS    *controlplane.Index[*corev1.Pod]
+	queue       *controlplane.WorkQueue[api.Key]
+	events      *controlplane.Recorder
+	histories   map[api.Key]*scaleHistory
 }
 
 func newHPAController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *hpaController {
-	c := &hpaController{manager: m, scalers: m.anyInformer(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
+	c := &hpaController{manager: m, autoscalers: m.anyInformer(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("horizontal-pod-autoscaler"), histories: map[api.Key]*scaleHistory{}}
-	c.scalers.HandleAny(controlplane.Handler[api.Object]{OnAdd: func(h api.Object) { c.later(api.KeyOf(h)) },
+	c.autoscalers.HandleAny(controlplane.Handler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
 		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
 		OnDelete: func(h api.Object, _ bool) { delete(c.histories, api.KeyOf(h)) }})
 	return c
 }
 
 // enqueueAfterPeriod queues an HPA after one sync period. A new HPA also waits that long (enqueueHPA).
-func (c *hpaController) later(key api.Key) {
+func (c *hpaController) enqueueAfterPeriod(key api.Key) {
 	c.queue.AddAfter(key, max(c.options.HPA.SyncPeriod, time.Second))
 }
 
 func (c *hpaController) run() {
 	c.whenSynced("horizontal-pod-autoscaler", func(*sim.Proc) {
 		c.queue.Run("horizontal-pod-autoscaler", c.options.HPA.Workers, c.sync)
-	}, c.scalers, c.pods)
+	}, c.autoscalers, c.pods)
 }
 
 // hpaSync holds the state of one sync of a HorizontalPodAutoscaler.
-type scaling struct {
+type hpaSync struct {
 	*hpaController
 	proc *sim.Proc
 	hpa  *hpa // a private copy whose status is updated during the sync
 }
 
 func (c *hpaController) sync(p *sim.Proc, key api.Key) {
-	obj, exists := c.scalers.GetAny(key)
+	obj, exists := c.autoscalers.GetAny(key)
 	if !exists {
 		return
 	}
-	defer c.later(key)
-	c.because(obj)
-	s := &scaling{hpaController: c, proc: p, hpa: obj.(*hpa).DeepCopy()}
+	defer c.enqueueAfterPeriod(key)
+	c.setCause(obj)
+	s := &hpaSync{hpaController: c, proc: p, hpa: obj.(*hpa).DeepCopy()}
 	s.reconcile()
 	if equality.Semantic.DeepEqual(obj.(*hpa).Status, s.hpa.Status) {
 		return
@@ -102,15 +102,15 @@ func (c *hpaController) sync(p *sim.Proc, key api.Key) {
 }
 
 // reconcile scales the HPA's target if necessary (reconcileAutoscaler).
-func (s *scaling) reconcile() {
-	target, scale, err := s.scale()
+func (s *hpaSync) reconcile() {
+	target, scale, err := s.getScale()
 	if err != nil {
 		s.warn("FailedGetScale", err.Error())
-		s.set(autoscalingv2.AbleToScale, false, "FailedGetScale",
+		s.setCondition(autoscalingv2.AbleToScale, false, "FailedGetScale",
 			"the HPA controller was unable to get the target's current scale: "+err.Error())
 		return
 	}
-	s.set(autoscalingv2.AbleToScale, true, "SucceededGetScale",
+	s.setCondition(autoscalingv2.AbleToScale, true, "SucceededGetScale",
 		"the HPA controller was able to get the target's current scale")
 	status, current := &s.hpa.Status, scale.Spec.Replicas
 	history := s.histories[api.KeyOf(s.hpa)]
@@ -119,7 +119,7 @@ func (s *scaling) reconcile() {
 		s.histories[api.KeyOf(s.hpa)] = history
 	}
 	status.CurrentReplicas, status.CurrentMetrics = current, nil
-	desired, why, ok := s.desired(scale, history)
+	desired, why, ok := s.desiredReplicas(scale, history)
 	if !ok {
 		return
 	}
@@ -129,11 +129,11 @@ func (s *scaling) reconcile() {
 		if _, err := s.client.Do(s.proc, &api.Request{Verb: api.Update, Resource: target, Subresource: "scale",
 			Namespace: next.Namespace, Name: next.Name, Object: next}); err != nil {
 			s.warn("FailedRescale", fmt.Sprintf("New size: %d; reason: %s; error: %v", desired, why, err))
-			s.set(autoscalingv2.AbleToScale, false, "FailedUpdateScale",
+			s.setCondition(autoscalingv2.AbleToScale, false, "FailedUpdateScale",
 				"the HPA controller was unable to update the target scale: "+err.Error())
 			return
 		}
-		s.set(autoscalingv2.AbleToScale, true, "SucceededRescale",
+		s.setCondition(autoscalingv2.AbleToScale, true, "SucceededRescale",
 			fmt.Sprintf("the HPA controller was able to update the target scale to %d", desired))
 		s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 			Reason: "SuccessfulRescale", Message: fmt.Sprintf("New size: %d; reason: %s", desired, why),
@@ -146,7 +146,7 @@ func (s *scaling) reconcile() {
 }
 
 // getScale reads the scale subresource of the HPA's target.
-func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
+func (s *hpaSync) getScale() (*api.Resource, *autoscalingv1.Scale, error) {
 	ref := s.hpa.Spec.ScaleTargetRef
 	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
 	target := api.ResourceByKind(ref.Kind)
@@ -156,7 +156,7 @@ func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
 	}
 	resp, err := s.client.Do(s.proc, &api.Request{Verb: api.Get, Resource: target, Subresource: "scale",
 		Namespace: s.hpa.Namespace, Name: ref.Name})
-	if api.IsNotFound(err) && target.HasSub("scale") {
+	if api.IsNotFound(err) && target.HasSubresource("scale") {
 		err = fmt.Errorf("%s/scale.%s %q not found", target.Plural, group, ref.Name)
 	}
 	if err != nil {
@@ -167,13 +167,13 @@ func (s *scaling) scale() (*api.Resource, *autoscalingv1.Scale, error) {
 
 // desiredReplicas returns the replica count that the target should have, and the reason. ok is false if it cannot be
 // computed.
-func (s *scaling) desired(scale *autoscalingv1.Scale, history *scaleHistory) (replicas int32, why string, ok bool) {
+func (s *hpaSync) desiredReplicas(scale *autoscalingv1.Scale, history *scaleHistory) (replicas int32, why string, ok bool) {
 	current := scale.Spec.Replicas
 	least := ptr.Deref(s.hpa.Spec.MinReplicas, 1)
 	most := s.hpa.Spec.MaxReplicas
 	switch {
 	case current == 0:
-		s.set(autoscalingv2.ScalingActive, false, "ScalingDisabled",
+		s.setCondition(autoscalingv2.ScalingActive, false, "ScalingDisabled",
 			"scaling is disabled since the replica count of the target is zero")
 		return 0, "", true
 	case current > most:
@@ -196,7 +196,7 @@ func (s *scaling) desired(scale *autoscalingv1.Scale, history *scaleHistory) (re
 
 // propose returns the highest replica count that any metric calls for (computeReplicasForMetrics). A metric that cannot
 // be read prevents scaling down.
-func (s *scaling) propose(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
+func (s *hpaSync) propose(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
 	pods, err := s.podsOf(scale)
 	if err != nil {
 		return 0, "", err
@@ -205,7 +205,7 @@ func (s *scaling) propose(scale *autoscalingv1.Scale) (replicas int32, metric st
 	s.hpa.Status.CurrentMetrics = make([]autoscalingv2.MetricStatus, len(specs))
 	var failures []*metricError
 	for i := range specs {
-		count, name, failure := s.forMetric(&specs[i], scale, pods, &s.hpa.Status.CurrentMetrics[i])
+		count, name, failure := s.replicasForMetric(&specs[i], scale, pods, &s.hpa.Status.CurrentMetrics[i])
 		if failure != nil {
 			s.warn(failure.reason, failure.err.Error())
 			failures = append(failures, failure)
@@ -215,22 +215,22 @@ func (s *scaling) propose(scale *autoscalingv1.Scale) (replicas int32, metric st
 	}
 	if len(failures) == len(specs) && len(specs) > 0 || len(failures) > 0 && replicas < scale.Spec.Replicas {
 		first := failures[0]
-		s.set(autoscalingv2.ScalingActive, false, first.reason,
+		s.setCondition(autoscalingv2.ScalingActive, false, first.reason,
 			"the HPA was unable to compute the replica count: "+first.err.Error())
 		return 0, "", fmt.Errorf("invalid metrics (%d invalid out of %d), first error is: failed to get %s metric value: %w",
-			len(failures), len(specs), first.what, first.err)
+			len(failures), len(specs), first.metric, first.err)
 	}
-	s.set(autoscalingv2.ScalingActive, true, "ValidMetricFound",
+	s.setCondition(autoscalingv2.ScalingActive, true, "ValidMetricFound",
 		"the HPA was able to successfully calculate a replica count from "+metric)
 	return replicas, metric, nil
 }
 
 // ambiguousSelectorMinor is the first minor release that refuses to scale pods selected by more than one HPA.
-const ambiguousSince = 26
+const ambiguousSelectorMinor = 26
 
 // podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
 // (validateAndParseSelector).
-func (s *scaling) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
+func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 	selector, err := labels.Parse(scale.Status.Selector)
 	if err != nil {
 		return nil, err
@@ -240,29 +240,29 @@ func (s *scaling) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 		return !selector.Matches(labels.Set(pod.Labels))
 	})
 	var rivals []string
-	s.scalers.EachAny(func(other api.Object) {
+	s.autoscalers.EachAny(func(other api.Object) {
 		h := s.histories[api.KeyOf(other)]
 		if other.GetNamespace() == s.hpa.Namespace && h != nil && h.selector != nil &&
 			slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return h.selector.Matches(labels.Set(pod.Labels)) }) {
 			rivals = append(rivals, api.KeyOf(other).String())
 		}
 	})
-	if len(rivals) < 2 || s.release.Minor < ambiguousSince {
+	if len(rivals) < 2 || s.release.Minor < ambiguousSelectorMinor {
 		return pods, nil
 	}
 	err = fmt.Errorf("pods by selector %s are controlled by multiple HPAs: [%s]", selector, strings.Join(rivals, " "))
 	s.warn("AmbiguousSelector", err.Error())
-	s.set(autoscalingv2.ScalingActive, false, "AmbiguousSelector", err.Error())
+	s.setCondition(autoscalingv2.ScalingActive, false, "AmbiguousSelector", err.Error())
 	return nil, err
 }
 
-func (s *scaling) warn(reason, message string) {
+func (s *hpaSync) warn(reason, message string) {
 	s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 		Type: corev1.EventTypeWarning, Reason: reason, Message: message, Trace: sim.Event{Level: sim.Detail}})
 }
 
 // setCondition sets a status condition of the HPA.
-func (s *scaling) set(kind autoscalingv2.HorizontalPodAutoscalerConditionType, holds bool, reason, message string) {
+func (s *hpaSync) setCondition(kind autoscalingv2.HorizontalPodAutoscalerConditionType, holds bool, reason, message string) {
 	all := &s.hpa.Status.Conditions
 	at := slices.IndexFunc(*all, func(c autoscalingv2.HorizontalPodAutoscalerCondition) bool { return c.Type == kind })
 	if at < 0 {

@@ -30,10 +30,10 @@ type timedCount struct {
 // longestWindow is the maximum stabilization window or policy period that validation allows.
 const longestWindow = time.Hour
 
-func inSeconds(n int32) time.Duration { return time.Duration(n) * time.Second }
+func secondsToDuration(n int32) time.Duration { return time.Duration(n) * time.Second }
 
 // rules returns the scale-up and scale-down rules of spec.behavior, or zero values where they are unset.
-func (s *scaling) rules() (up, down autoscalingv2.HPAScalingRules) {
+func (s *hpaSync) rules() (up, down autoscalingv2.HPAScalingRules) {
 	if b := s.hpa.Spec.Behavior; b != nil {
 		return ptr.Deref(b.ScaleUp, up), ptr.Deref(b.ScaleDown, down)
 	}
@@ -41,12 +41,12 @@ func (s *scaling) rules() (up, down autoscalingv2.HPAScalingRules) {
 }
 
 // stabilize applies the stabilization windows to proposal and returns the resulting replica count.
-func (s *scaling) stabilize(history *scaleHistory, current, proposal int32) int32 {
+func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int32 {
 	up, down := s.rules()
 	now := s.kernel.Now()
-	upWindow, downWindow := inSeconds(ptr.Deref(up.StabilizationWindowSeconds, 0)), s.options.HPA.DownscaleStabilization
+	upWindow, downWindow := secondsToDuration(ptr.Deref(up.StabilizationWindowSeconds, 0)), s.options.HPA.DownscaleStabilization
 	if down.StabilizationWindowSeconds != nil {
-		downWindow = inSeconds(*down.StabilizationWindowSeconds)
+		downWindow = secondsToDuration(*down.StabilizationWindowSeconds)
 	}
 	older := func(d time.Duration) func(timedCount) bool {
 		return func(c timedCount) bool { return now.Sub(c.at) >= d }
@@ -69,24 +69,24 @@ func (s *scaling) stabilize(history *scaleHistory, current, proposal int32) int3
 	}
 	switch {
 	case stable == proposal:
-		s.set(autoscalingv2.AbleToScale, true, "ReadyForNewScale", "recommended size matches current size")
+		s.setCondition(autoscalingv2.AbleToScale, true, "ReadyForNewScale", "recommended size matches current size")
 	case stable < proposal:
-		s.set(autoscalingv2.AbleToScale, true, "ScaleUpStabilized",
+		s.setCondition(autoscalingv2.AbleToScale, true, "ScaleUpStabilized",
 			"recent recommendations were lower than current one, applying the lowest recent recommendation")
 	default:
-		s.set(autoscalingv2.AbleToScale, true, "ScaleDownStabilized",
+		s.setCondition(autoscalingv2.AbleToScale, true, "ScaleDownStabilized",
 			"recent recommendations were higher than current one, applying the highest recent recommendation")
 	}
 	return stable
 }
 
 // limit clamps wanted to minReplicas, maxReplicas and the allowed rate of change.
-func (s *scaling) limit(history *scaleHistory, current, wanted int32) int32 {
+func (s *hpaSync) limit(history *scaleHistory, current, wanted int32) int32 {
 	least, most := ptr.Deref(s.hpa.Spec.MinReplicas, 1), s.hpa.Spec.MaxReplicas
 	floor, ceiling := int32(0), max(2*current, 4) // the limits if spec.behavior is unset
 	if s.hpa.Spec.Behavior != nil {
 		up, down := s.rules()
-		floor, ceiling = history.reach(down, current, -1, s.kernel.Now()), history.reach(up, current, 1, s.kernel.Now())
+		floor, ceiling = history.policyLimit(down, current, -1, s.kernel.Now()), history.policyLimit(up, current, 1, s.kernel.Now())
 	}
 	allowed := min(max(wanted, least, floor), most, ceiling)
 	reason, message := "DesiredWithinRange", "the desired count is within the acceptable range"
@@ -100,13 +100,13 @@ func (s *scaling) limit(history *scaleHistory, current, wanted int32) int32 {
 	case allowed > wanted:
 		reason, message = "TooFewReplicas", "the desired replica count is less than the minimum replica count"
 	}
-	s.set(autoscalingv2.ScalingLimited, allowed != wanted, reason, message)
+	s.setCondition(autoscalingv2.ScalingLimited, allowed != wanted, reason, message)
 	return allowed
 }
 
 // policyLimit returns the highest (direction 1) or lowest (direction -1) replica count that the scaling policies allow
 // now.
-func (h *scaleHistory) reach(rules autoscalingv2.HPAScalingRules, current int32, direction int64, now sim.Time) int32 {
+func (h *scaleHistory) policyLimit(rules autoscalingv2.HPAScalingRules, current int32, direction int64, now sim.Time) int32 {
 	choice := ptr.Deref(rules.SelectPolicy, autoscalingv2.MaxChangePolicySelect)
 	if choice == autoscalingv2.DisabledPolicySelect || len(rules.Policies) == 0 {
 		return current
@@ -115,7 +115,7 @@ func (h *scaleHistory) reach(rules autoscalingv2.HPAScalingRules, current int32,
 	for _, policy := range rules.Policies {
 		start := int64(current) // replica count at the start of the policy's period
 		for _, change := range h.changes {
-			if now.Sub(change.at) < inSeconds(policy.PeriodSeconds) {
+			if now.Sub(change.at) < secondsToDuration(policy.PeriodSeconds) {
 				start -= int64(change.count)
 			}
 		}

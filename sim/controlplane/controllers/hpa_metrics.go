@@ -24,16 +24,16 @@ import (
 
 // metricError describes why a metric could not be read.
 type metricError struct {
-	reason, what string
-	err          error
+	reason, metric string
+	err            error
 }
 
 // replicasForMetric returns the replica count that one metric calls for and the metric's description, and fills in
 // status.
-func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1.Scale, pods []*corev1.Pod,
+func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1.Scale, pods []*corev1.Pod,
 	status *autoscalingv2.MetricStatus) (int32, string, *metricError) {
 	const noAdapter = "unable to fetch metrics from custom metrics API: no known available metric versions found"
-	g, kind := gauge{scaling: s, current: scale.Spec.Replicas}, "resource"
+	g, kind := replicaCalculator{hpaSync: s, current: scale.Spec.Replicas}, "resource"
 	switch {
 	case spec.Resource != nil:
 		g.resource, g.target = spec.Resource.Name, spec.Resource.Target
@@ -81,8 +81,8 @@ func (s *scaling) forMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1
 }
 
 // replicaCalculator computes a replica count by comparing the pods' usage of a resource with a target.
-type gauge struct {
-	*scaling
+type replicaCalculator struct {
+	*hpaSync
 	resource  corev1.ResourceName
 	container string // container to measure; "" means all containers
 	target    autoscalingv2.MetricTarget
@@ -90,22 +90,22 @@ type gauge struct {
 }
 
 // podUsage is one pod's usage and request of a resource, in milli-units.
-type share struct{ used, requested int64 }
+type podUsage struct{ used, requested int64 }
 
 // replicas returns the replica count that would meet the target, and the current usage of the ready pods
 // (GetResourceReplicas, calcPlainMetricReplicas).
-func (g *gauge) replicas(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
-	ready, unready, missing, err := g.shares(selector, pods)
+func (g *replicaCalculator) replicas(selector string, pods []*corev1.Pod) (int32, autoscalingv2.MetricValueStatus, error) {
+	ready, unready, missing, err := g.groupPods(selector, pods)
 	if err != nil {
 		return 0, autoscalingv2.MetricValueStatus{}, err
 	}
-	_, now := g.ratio(ready)
-	return g.count(ready, unready, missing), now, nil
+	_, now := g.usageRatio(ready)
+	return g.computeReplicas(ready, unready, missing), now, nil
 }
 
 // computeReplicas returns the replica count for the grouped pods. When scaling up, unready pods count as using nothing.
-func (g *gauge) count(ready, unready, missing []share) int32 {
-	ratio, _ := g.ratio(ready)
+func (g *replicaCalculator) computeReplicas(ready, unready, missing []podUsage) int32 {
+	ratio, _ := g.usageRatio(ready)
 	direction := ratio.Cmp(big.NewRat(1, 1))
 	counted := ready
 	for _, pod := range missing { // assume a usage that dampens the change for pods without metrics
@@ -121,8 +121,8 @@ func (g *gauge) count(ready, unready, missing []share) int32 {
 	if direction > 0 {
 		counted = append(counted, unready...)
 	}
-	ratio, _ = g.ratio(counted)
-	if g.tolerates(ratio) || ratio.Cmp(big.NewRat(1, 1)) != direction {
+	ratio, _ = g.usageRatio(counted)
+	if g.withinTolerance(ratio) || ratio.Cmp(big.NewRat(1, 1)) != direction {
 		return g.current
 	}
 	total := ratio.Mul(ratio, big.NewRat(int64(len(counted)), 1))
@@ -135,8 +135,8 @@ func (g *gauge) count(ready, unready, missing []share) int32 {
 }
 
 // usageRatio returns the ratio of the pods' usage to the target, and the current metric value.
-func (g *gauge) ratio(pods []share) (*big.Rat, autoscalingv2.MetricValueStatus) {
-	var sum share
+func (g *replicaCalculator) usageRatio(pods []podUsage) (*big.Rat, autoscalingv2.MetricValueStatus) {
+	var sum podUsage
 	for _, pod := range pods {
 		sum.used, sum.requested = sum.used+pod.used, sum.requested+pod.requested
 	}
@@ -151,7 +151,7 @@ func (g *gauge) ratio(pods []share) (*big.Rat, autoscalingv2.MetricValueStatus) 
 }
 
 // withinTolerance reports whether ratio is close enough to 1 that no scaling is needed.
-func (g *gauge) tolerates(ratio *big.Rat) bool {
+func (g *replicaCalculator) withinTolerance(ratio *big.Rat) bool {
 	rules, down := g.rules()
 	distance := new(big.Rat).Sub(ratio, big.NewRat(1, 1))
 	if distance.Sign() < 0 {
@@ -166,7 +166,7 @@ func (g *gauge) tolerates(ratio *big.Rat) bool {
 
 // groupPods queries the metrics API and groups the pods into ready, unready and missing metrics, like upstream's
 // groupPods. Usage is set only for ready pods.
-func (g *gauge) shares(selector string, pods []*corev1.Pod) (ready, unready, missing []share, err error) {
+func (g *replicaCalculator) groupPods(selector string, pods []*corev1.Pod) (ready, unready, missing []podUsage, err error) {
 	all, err := metrics.Query{Resource: "pods", Namespace: g.hpa.Namespace, Labels: selector}.Get(
 		func(r *api.Request) (*api.Response, error) { return g.client.Do(g.proc, r) })
 	if err != nil {
@@ -182,19 +182,19 @@ func (g *gauge) shares(selector string, pods []*corev1.Pod) (ready, unready, mis
 		byPod[all[i].Name] = &all[i]
 	}
 	for _, pod := range pods {
-		requested, err := g.requested(pod)
+		requested, err := g.sumRequests(pod)
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		used, measured := g.used(byPod[pod.Name])
+		used, measured := g.sumUsage(byPod[pod.Name])
 		switch {
 		case pod.DeletionTimestamp != nil || pod.Status.Phase == corev1.PodFailed:
-		case pod.Status.Phase == corev1.PodPending || measured && g.warmsUp(pod, byPod[pod.Name]):
-			unready = append(unready, share{0, requested})
+		case pod.Status.Phase == corev1.PodPending || measured && g.isWarmingUp(pod, byPod[pod.Name]):
+			unready = append(unready, podUsage{0, requested})
 		case !measured:
-			missing = append(missing, share{0, requested})
+			missing = append(missing, podUsage{0, requested})
 		default:
-			ready = append(ready, share{used, requested})
+			ready = append(ready, podUsage{used, requested})
 		}
 	}
 	if len(ready) == 0 {
@@ -203,7 +203,7 @@ func (g *gauge) shares(selector string, pods []*corev1.Pod) (ready, unready, mis
 	return ready, unready, missing, err
 }
 
-func (g *gauge) used(m *metrics.Metrics) (sum int64, measured bool) {
+func (g *replicaCalculator) sumUsage(m *metrics.Metrics) (sum int64, measured bool) {
 	if m == nil {
 		return 0, false
 	}
@@ -217,7 +217,7 @@ func (g *gauge) used(m *metrics.Metrics) (sum int64, measured bool) {
 
 // sumRequests sums the requests of a pod's containers and sidecars. It returns 0 if the target is an average value
 // rather than a utilization.
-func (g *gauge) requested(pod *corev1.Pod) (sum int64, err error) {
+func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) {
 	if g.target.AverageValue != nil {
 		return 0, nil
 	}
@@ -236,7 +236,7 @@ func (g *gauge) requested(pod *corev1.Pod) (sum int64, err error) {
 
 // missingRequest returns the release's error for a container without a resource request. The version boundaries are
 // inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.
-func (g *gauge) missingRequest(pod *corev1.Pod, container string) error {
+func (g *replicaCalculator) missingRequest(pod *corev1.Pod, container string) error {
 	switch {
 	case g.release.Minor <= 11:
 		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", g.resource, container, pod.Namespace,
@@ -248,7 +248,7 @@ func (g *gauge) missingRequest(pod *corev1.Pod, container string) error {
 }
 
 // isWarmingUp reports whether a pod's CPU usage was measured during its startup and must be ignored.
-func (g *gauge) warmsUp(pod *corev1.Pod, m *metrics.Metrics) bool {
+func (g *replicaCalculator) isWarmingUp(pod *corev1.Pod, m *metrics.Metrics) bool {
 	if g.resource != corev1.ResourceCPU {
 		return false
 	}

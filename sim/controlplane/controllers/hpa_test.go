@@ -12,11 +12,11 @@ import (
 	"ksim/sim"
 )
 
-func TestAutoscalersAreCautiousAboutPodsWithoutMetrics(t *testing.T) {
-	pods := func(n int, percent int64) []share { return slices.Repeat([]share{{percent, 100}}, n) }
+func TestHPAIsConservativeForPodsWithoutMetrics(t *testing.T) {
+	pods := func(n int, percent int64) []podUsage { return slices.Repeat([]podUsage{{percent, 100}}, n) }
 	for _, c := range []struct {
 		name             string
-		ready            []share
+		ready            []podUsage
 		unready, missing int
 		want             int32
 	}{
@@ -30,9 +30,9 @@ func TestAutoscalersAreCautiousAboutPodsWithoutMetrics(t *testing.T) {
 		{"and as idle on the way up", pods(3, 100), 0, 1, 6},
 	} {
 		m := &manager{options: &Options{HPA: HPAOptions{Tolerance: 100_000}}}
-		g := gauge{scaling: &scaling{hpaController: &hpaController{manager: m}, hpa: &hpa{}}, current: 4,
+		g := replicaCalculator{hpaSync: &hpaSync{hpaController: &hpaController{manager: m}, hpa: &hpa{}}, current: 4,
 			target: autoscalingv2.MetricTarget{AverageUtilization: ptr.To[int32](50)}}
-		assert.Equal(t, c.want, g.count(c.ready, pods(c.unready, 0), pods(c.missing, 0)), c.name)
+		assert.Equal(t, c.want, g.computeReplicas(c.ready, pods(c.unready, 0), pods(c.missing, 0)), c.name)
 	}
 }
 
@@ -43,12 +43,12 @@ func TestScalingPoliciesLimitEachPeriod(t *testing.T) {
 		{Type: autoscalingv2.PodsScalingPolicy, Value: 4, PeriodSeconds: 60},
 		{Type: autoscalingv2.PercentScalingPolicy, Value: 10, PeriodSeconds: 60}}}
 	h, start := &scaleHistory{}, sim.Time(0)
-	assert.Equal(t, int32(72), h.reach(rules, 80, -1, start))
+	assert.Equal(t, int32(72), h.policyLimit(rules, 80, -1, start))
 	h.changes = []timedCount{{start, -8}}
-	assert.Equal(t, int32(72), h.reach(rules, 72, -1, start.Add(45*time.Second)))
-	assert.Equal(t, int32(64), h.reach(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(72), h.policyLimit(rules, 72, -1, start.Add(45*time.Second)))
+	assert.Equal(t, int32(64), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.MinChangePolicySelect)
-	assert.Equal(t, int32(68), h.reach(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(68), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.DisabledPolicySelect)
-	assert.Equal(t, int32(72), h.reach(rules, 72, -1, start.Add(time.Minute)))
+	assert.Equal(t, int32(72), h.policyLimit(rules, 72, -1, start.Add(time.Minute)))
 }

@@ -14,7 +14,7 @@ import (
 
 // Models kube-controller-manager's Job controller (pkg/controller/job, v1.36): parallelism, completions, suspension,
 // backoff, replacement of lost pods, pod failure policies, deadlines, and tracking terminated pods with finalizers.
-// Releases without those finalizers count the existing pods instead (K@1.20, K@1.24). Leaves out: Jobs managed by other
+// Releases without those finalizers count the existing pods instead (v1.20, v1.24). Leaves out: Jobs managed by other
 // controllers.
 
 const (
@@ -26,9 +26,9 @@ const (
 	jobAPIBackoffMax = time.Minute
 	// jobBatchPeriod is how long pod events are batched before a Job is synced (pkg/controller/job syncJobBatchPeriod).
 	jobBatchPeriod = time.Second
-	// legacyJobBackoffMax is the maximum backoff in releases without Job finalizers (K@1.24:pkg/controller/job
+	// legacyJobBackoffMax is the maximum backoff in releases without Job finalizers (v1.24 pkg/controller/job
 	// MaxJobBackOff).
-	oldJobBackoffMax = 6 * time.Minute
+	legacyJobBackoffMax = 6 * time.Minute
 	// maxUncountedPods limits the size of status.uncountedTerminatedPods (pkg/controller/job MaxUncountedPods).
 	maxUncountedPods = 500
 )
@@ -36,13 +36,13 @@ const (
 // jobController runs the pods of Jobs to completion.
 type jobController struct {
 	*manager
-	jobs         *controlplane.Informer[*batchv1.Job]
-	control      *podControl
-	queue        *controlplane.WorkQueue[api.Key]
-	orphans      *controlplane.WorkQueue[api.Key] // pods that have a tracking finalizer but no running Job to remove it
-	expectations *controlplane.Expectations
-	removing     map[api.Key]map[string]bool // by Job: UIDs of pods whose finalizer removal has not yet been observed
-	failures     map[api.Key]jobFailures
+	jobs                  *controlplane.Informer[*batchv1.Job]
+	control               *podControl
+	queue                 *controlplane.WorkQueue[api.Key]
+	orphans               *controlplane.WorkQueue[api.Key] // pods that have a tracking finalizer but no running Job to remove it
+	expectations          *controlplane.Expectations
+	finalizerExpectations map[api.Key]map[string]bool // by Job: UIDs of pods whose finalizer removal has not yet been observed
+	failures              map[api.Key]jobFailures
 }
 
 // jobFailures records a Job's recent pod failures, from which its backoff is computed.
@@ -54,12 +54,12 @@ type jobFailures struct {
 func newJobController(m *manager) *jobController {
 	limits := controlplane.RateLimits{Base: jobAPIBackoff, Max: jobAPIBackoffMax}
 	if !m.release.JobFinalizers {
-		limits = controlplane.RateLimits{Base: jobBackoff, Max: oldJobBackoffMax}
+		limits = controlplane.RateLimits{Base: jobBackoff, Max: legacyJobBackoffMax}
 	}
 	jm := &jobController{manager: m, jobs: informerFor[*batchv1.Job](m, api.Jobs), control: newPodControl(m,
 		"job-controller"), queue: controlplane.NewWorkQueue[api.Key](m.scope, limits),
 		orphans:      controlplane.NewWorkQueue[api.Key](m.scope, limits),
-		expectations: controlplane.NewExpectations(m.kernel), removing: map[api.Key]map[string]bool{},
+		expectations: controlplane.NewExpectations(m.kernel), finalizerExpectations: map[api.Key]map[string]bool{},
 		failures: map[api.Key]jobFailures{}}
 	jm.jobs.Handle(controlplane.Handler[*batchv1.Job]{
 		OnAdd: func(job *batchv1.Job) { jm.queue.Add(api.KeyOf(job)) },
@@ -97,7 +97,7 @@ func (jm *jobController) run() {
 			jm.queue.RunRetrying("job", workers, 0, jm.sync)
 			return
 		}
-		jm.queue.Run("job", workers, jm.syncOld)
+		jm.queue.Run("job", workers, jm.syncLegacy)
 	}, jm.jobs, jm.pods)
 }
 
@@ -146,7 +146,7 @@ func (jm *jobController) updatePod(old, pod *corev1.Pod) {
 	}
 	jm.finalizerSeen(job, pod)
 	if pod.Status.Phase == corev1.PodFailed && !jm.release.JobFinalizers {
-		jm.queue.AddAfter(api.KeyOf(job), jm.oldBackoff(api.KeyOf(job)))
+		jm.queue.AddAfter(api.KeyOf(job), jm.legacyBackoff(api.KeyOf(job)))
 		return
 	}
 	jm.enqueue(job)
@@ -164,7 +164,7 @@ func (jm *jobController) deletePod(pod *corev1.Pod, final bool) {
 	default:
 		jm.expectations.DeletionObserved(api.KeyOf(job), api.KeyOf(pod))
 		if final {
-			delete(jm.removing[api.KeyOf(job)], string(pod.UID))
+			delete(jm.finalizerExpectations[api.KeyOf(job)], string(pod.UID))
 		}
 		jm.finalizerSeen(job, pod)
 		jm.enqueue(job)
@@ -174,7 +174,7 @@ func (jm *jobController) deletePod(pod *corev1.Pod, final bool) {
 // finalizerSeen clears the expected finalizer removal of pod if the finalizer is gone.
 func (jm *jobController) finalizerSeen(job *batchv1.Job, pod *corev1.Pod) {
 	if !hasJobFinalizer(pod) {
-		delete(jm.removing[api.KeyOf(job)], string(pod.UID))
+		delete(jm.finalizerExpectations[api.KeyOf(job)], string(pod.UID))
 	}
 }
 
@@ -183,7 +183,7 @@ func (jm *jobController) orphanChanged(old, pod *corev1.Pod) {
 	if hasJobFinalizer(pod) {
 		jm.orphans.Add(api.KeyOf(pod))
 	}
-	if !relabelledOrReleased(old, pod) || len(pod.Labels) == 0 {
+	if !relabeledOrReleased(old, pod) || len(pod.Labels) == 0 {
 		return
 	}
 	for i := range jm.jobs.Len() {
@@ -257,13 +257,13 @@ func jobCondition(status *batchv1.JobStatus, kind batchv1.JobConditionType) *bat
 	return nil
 }
 
-func jobIs(job *batchv1.Job, kind batchv1.JobConditionType) bool {
+func hasJobCondition(job *batchv1.Job, kind batchv1.JobConditionType) bool {
 	c := jobCondition(&job.Status, kind)
 	return c != nil && c.Status == corev1.ConditionTrue
 }
 
 func jobFinished(job *batchv1.Job) bool {
-	return jobIs(job, batchv1.JobComplete) || jobIs(job, batchv1.JobFailed)
+	return hasJobCondition(job, batchv1.JobComplete) || hasJobCondition(job, batchv1.JobFailed)
 }
 
 func jobSuspended(job *batchv1.Job) bool { return job.Spec.Suspend != nil && *job.Spec.Suspend }

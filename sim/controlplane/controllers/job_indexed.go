@@ -24,10 +24,10 @@ const (
 
 // indexedSync holds the sync state specific to an Indexed Job. It is the zero value for other Jobs.
 type indexedSync struct {
-	succeededBefore indexSet // indexes that the Job's status already lists as completed
-	succeededNow    indexSet
-	failedNow       indexSet            // failed indexes; used only with backoffLimitPerIndex
-	replaced        map[int]*corev1.Pod // last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
+	prevSucceededIndexes indexSet // indexes that the Job's status already lists as completed
+	succeededIndexes     indexSet
+	failedIndexes        indexSet            // failed indexes; used only with backoffLimitPerIndex
+	awaitingReplacement  map[int]*corev1.Pod // last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
 }
 
 func isIndexed(job *batchv1.Job) bool {
@@ -35,12 +35,12 @@ func isIndexed(job *batchv1.Job) bool {
 		job.Spec.Completions != nil
 }
 
-func (s *jobSync) limitsIndexes() bool {
+func (s *jobSync) hasBackoffLimitPerIndex() bool {
 	return isIndexed(s.job) && s.job.Spec.BackoffLimitPerIndex != nil && s.release.JobBackoffLimitPerIndex
 }
 
 // completionIndex returns the completion index of a Job's pod, or unknownIndex if it is missing or out of range.
-func indexOf(job *batchv1.Job, pod *corev1.Pod) int {
+func completionIndex(job *batchv1.Job, pod *corev1.Pod) int {
 	i, err := strconv.Atoi(pod.Annotations[batchv1.JobCompletionIndexAnnotation])
 	if err != nil || i < 0 || i >= int(*job.Spec.Completions) {
 		return unknownIndex
@@ -49,14 +49,14 @@ func indexOf(job *batchv1.Job, pod *corev1.Pod) int {
 }
 
 // isCountable reports whether pod can count toward the Job's status. A pod of an Indexed Job needs a valid index.
-func mayCount(job *batchv1.Job, pod *corev1.Pod) bool {
-	return !isIndexed(job) || indexOf(job, pod) != unknownIndex
+func isCountable(job *batchv1.Job, pod *corev1.Pod) bool {
+	return !isIndexed(job) || completionIndex(job, pod) != unknownIndex
 }
 
-func (s *jobSync) indexesOf(pods []*corev1.Pod, is func(*corev1.Pod) bool) []int {
+func (s *jobSync) indexesOf(pods []*corev1.Pod, match func(*corev1.Pod) bool) []int {
 	var indexes []int
 	for _, pod := range pods {
-		if i := indexOf(s.job, pod); i != unknownIndex && is(pod) {
+		if i := completionIndex(s.job, pod); i != unknownIndex && match(pod) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -64,45 +64,45 @@ func (s *jobSync) indexesOf(pods []*corev1.Pod, is func(*corev1.Pod) bool) []int
 }
 
 // evaluateIndexes determines which indexes have succeeded or failed, and whether that finishes the Job.
-func (s *jobSync) lookAtIndexes() {
+func (s *jobSync) evaluateIndexes() {
 	completions := int(*s.job.Spec.Completions)
-	s.succeededBefore = parseIndexes(s.job.Status.CompletedIndexes, completions)
-	s.succeededNow = s.succeededBefore.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.prevSucceededIndexes = parseIndexes(s.job.Status.CompletedIndexes, completions)
+	s.succeededIndexes = s.prevSucceededIndexes.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded && (hasJobFinalizer(pod) || !s.release.JobFinalizers)
 	})...)
-	s.succeeded = int32(s.succeededNow.total())
-	if s.limitsIndexes() {
-		s.lookAtFailures(completions)
+	s.succeeded = int32(s.succeededIndexes.total())
+	if s.hasBackoffLimitPerIndex() {
+		s.evaluateFailedIndexes(completions)
 	}
-	if message := s.matchSuccessPolicy(completions); s.finished == nil && message != "" {
-		s.finished = s.newCondition(batchv1.JobSuccessCriteriaMet, batchv1.JobReasonSuccessPolicy, message)
+	if message := s.matchSuccessPolicy(completions); s.finishedCondition == nil && message != "" {
+		s.finishedCondition = s.newCondition(batchv1.JobSuccessCriteriaMet, batchv1.JobReasonSuccessPolicy, message)
 	}
 }
 
 // evaluateFailedIndexes determines the failed indexes of a Job with backoffLimitPerIndex, and whether they fail the
 // Job.
-func (s *jobSync) lookAtFailures(completions int) {
+func (s *jobSync) evaluateFailedIndexes(completions int) {
 	if s.job.Status.FailedIndexes != nil {
-		s.failedNow = parseIndexes(*s.job.Status.FailedIndexes, completions)
+		s.failedIndexes = parseIndexes(*s.job.Status.FailedIndexes, completions)
 	}
-	s.failedNow = s.failedNow.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
+	s.failedIndexes = s.failedIndexes.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
 		if !hasJobFinalizer(pod) || !s.isFailed(pod) {
 			return false
 		}
 		failure := s.matchFailurePolicy(pod)
-		return failure.endsIndex || failure.counts && failuresOf(pod, batchv1.JobIndexFailureCountAnnotation) >=
+		return failure.failsIndex || failure.countsAsFailure && failuresOf(pod, batchv1.JobIndexFailureCountAnnotation) >=
 			int(*s.job.Spec.BackoffLimitPerIndex)
 	})...)
-	failed, limit := s.failedNow.total(), s.job.Spec.MaxFailedIndexes
+	failed, limit := s.failedIndexes.total(), s.job.Spec.MaxFailedIndexes
 	switch {
-	case s.finished != nil:
+	case s.finishedCondition != nil:
 	case limit != nil && failed > int(*limit):
-		s.finished = s.failureCondition(batchv1.JobReasonMaxFailedIndexesExceeded,
+		s.finishedCondition = s.failureCondition(batchv1.JobReasonMaxFailedIndexesExceeded,
 			"Job has exceeded the specified maximal number of failed indexes")
 	case failed > 0 && failed+int(s.succeeded) >= completions:
-		s.finished = s.failureCondition(batchv1.JobReasonFailedIndexes, "Job has failed indexes")
+		s.finishedCondition = s.failureCondition(batchv1.JobReasonFailedIndexes, "Job has failed indexes")
 	}
-	s.findReplaced()
+	s.findAwaitingReplacement()
 }
 
 // failuresOf returns the number of earlier failures of the pod's index, as recorded in the given annotation.
@@ -121,31 +121,31 @@ func allFailuresOf(pod *corev1.Pod) int {
 
 // findAwaitingReplacement finds the last failed pod of each index that has no active pod. That pod keeps its finalizer
 // until a replacement has inherited its failure count.
-func (s *jobSync) findReplaced() {
-	s.replaced = map[int]*corev1.Pod{}
-	taken := s.succeededNow.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+func (s *jobSync) findAwaitingReplacement() {
+	s.awaitingReplacement = map[int]*corev1.Pod{}
+	taken := s.succeededIndexes.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
 	for _, pod := range s.pods {
-		i := indexOf(s.job, pod)
-		if i == unknownIndex || !s.counts(pod) || !s.isFailed(pod) || taken.has(i) || s.failedNow.has(i) {
+		i := completionIndex(s.job, pod)
+		if i == unknownIndex || !s.isTracked(pod) || !s.isFailed(pod) || taken.has(i) || s.failedIndexes.has(i) {
 			continue
 		}
-		if last := s.replaced[i]; last == nil || allFailuresOf(last) <= allFailuresOf(pod) &&
+		if last := s.awaitingReplacement[i]; last == nil || allFailuresOf(last) <= allFailuresOf(pod) &&
 			!finishedAt(pod).Before(finishedAt(last)) {
-			s.replaced[i] = pod
+			s.awaitingReplacement[i] = pod
 		}
 	}
 }
 
 // matchSuccessPolicy returns the condition message if the Job meets its success policy, or "" if it does not.
 func (s *jobSync) matchSuccessPolicy(completions int) string {
-	if s.job.Spec.SuccessPolicy == nil || !s.release.JobEndsLast { // JobEndsLast also stands for success policies; both were enabled in v1.31
+	if s.job.Spec.SuccessPolicy == nil || !s.release.JobAwaitsPodTermination { // JobEndsLast also stands for success policies; both were enabled in v1.31
 		return ""
 	}
 	for i, rule := range s.job.Spec.SuccessPolicy.Rules {
-		have, want := s.succeededNow.total(), completions
+		have, want := s.succeededIndexes.total(), completions
 		if rule.SucceededIndexes != nil {
 			indexes := parseIndexes(*rule.SucceededIndexes, completions)
-			have, want = indexes.common(s.succeededNow), indexes.total()
+			have, want = indexes.countCommon(s.succeededIndexes), indexes.total()
 		}
 		if rule.SucceededCount != nil {
 			want = min(want, int(*rule.SucceededCount))
@@ -160,18 +160,18 @@ func (s *jobSync) matchSuccessPolicy(completions int) string {
 // nextIndexes returns up to n indexes for which to create pods now. If all of them are in backoff, it returns the
 // shortest remaining wait instead.
 func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
-	taken := s.succeededNow.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
-	if s.waitsForEnd() {
+	taken := s.succeededIndexes.with(s.indexesOf(s.activePods, func(*corev1.Pod) bool { return true })...)
+	if s.onlyReplacesFailedPods() {
 		taken = taken.with(s.indexesOf(s.pods, func(pod *corev1.Pod) bool {
 			return pod.DeletionTimestamp != nil && !isTerminal(pod)
 		})...)
 	}
-	indexes = append(taken, s.failedNow...).with().missing(n, int(*s.job.Spec.Completions))
-	if !s.limitsIndexes() {
+	indexes = append(taken, s.failedIndexes...).with().missing(n, int(*s.job.Spec.Completions))
+	if !s.hasBackoffLimitPerIndex() {
 		return indexes, 0
 	}
 	indexes = slices.DeleteFunc(indexes, func(i int) bool {
-		last := s.replaced[i]
+		last := s.awaitingReplacement[i]
 		if last == nil {
 			return false
 		}
@@ -188,13 +188,13 @@ func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 }
 
 // assignIndex sets the annotations, labels, host name and environment of pod for completion index i.
-func (s *jobSync) giveIndex(pod *corev1.Pod, i int) {
+func (s *jobSync) assignIndex(pod *corev1.Pod, i int) {
 	index := strconv.Itoa(i)
-	pod.Annotations = ownAnnotations(pod.Annotations)
+	pod.Annotations = cloneStringMap(pod.Annotations)
 	pod.Annotations[batchv1.JobCompletionIndexAnnotation] = index
 	place := "annotations"
 	if s.release.StatefulSetPodIndexLabel { // the same feature gate controls the index label of Job pods
-		place, pod.Labels = "labels", ownAnnotations(pod.Labels)
+		place, pod.Labels = "labels", cloneStringMap(pod.Labels)
 		pod.Labels[batchv1.JobCompletionIndexAnnotation] = index
 	}
 	pod.Spec.Hostname = s.job.Name + "-" + index
@@ -208,14 +208,14 @@ func (s *jobSync) giveIndex(pod *corev1.Pod, i int) {
 			}
 		}
 	}
-	if !s.limitsIndexes() {
+	if !s.hasBackoffLimitPerIndex() {
 		return
 	}
 	failures, ignored := 0, 0
-	if last := s.replaced[i]; last != nil {
+	if last := s.awaitingReplacement[i]; last != nil {
 		failures = failuresOf(last, batchv1.JobIndexFailureCountAnnotation)
 		ignored = failuresOf(last, batchv1.JobIndexIgnoredFailureCountAnnotation)
-		if s.matchFailurePolicy(last).counts {
+		if s.matchFailurePolicy(last).countsAsFailure {
 			failures++
 		} else {
 			ignored++
@@ -228,14 +228,14 @@ func (s *jobSync) giveIndex(pod *corev1.Pod, i int) {
 }
 
 // splitDuplicates splits the active pods into those with an invalid or duplicate index, and the rest.
-func (s *jobSync) duplicates(order *victimOrder) (surplus, left []*corev1.Pod) {
+func (s *jobSync) splitDuplicates(order *podDeletionOrder) (surplus, left []*corev1.Pod) {
 	byIndex := map[int][]*corev1.Pod{}
 	for _, pod := range s.activePods {
-		i := indexOf(s.job, pod)
+		i := completionIndex(s.job, pod)
 		byIndex[i] = append(byIndex[i], pod)
 	}
 	for _, pod := range s.activePods {
-		i := indexOf(s.job, pod)
+		i := completionIndex(s.job, pod)
 		if same := byIndex[i]; i != unknownIndex && pod == slices.MaxFunc(same, order.compare) {
 			left = append(left, pod)
 		} else {
@@ -246,12 +246,12 @@ func (s *jobSync) duplicates(order *victimOrder) (surplus, left []*corev1.Pod) {
 }
 
 // updateStatusIndexes sets the completed and failed indexes in the Job's status and reports whether they changed.
-func (s *jobSync) noteIndexes() bool {
-	status, completed := &s.job.Status, s.succeededNow.String()
+func (s *jobSync) updateStatusIndexes() bool {
+	status, completed := &s.job.Status, s.succeededIndexes.String()
 	changed := status.CompletedIndexes != completed
-	status.CompletedIndexes, status.Succeeded = completed, int32(s.succeededNow.total())
-	if s.limitsIndexes() {
-		failed := s.failedNow.String()
+	status.CompletedIndexes, status.Succeeded = completed, int32(s.succeededIndexes.total())
+	if s.hasBackoffLimitPerIndex() {
+		failed := s.failedIndexes.String()
 		changed = changed || status.FailedIndexes == nil || *status.FailedIndexes != failed
 		status.FailedIndexes = &failed
 	}

@@ -72,7 +72,7 @@ func (s indexSet) has(i int) bool {
 }
 
 // countCommon returns the number of indexes that are in both sets.
-func (s indexSet) common(other indexSet) int {
+func (s indexSet) countCommon(other indexSet) int {
 	n := 0
 	for _, a := range s {
 		for _, b := range other {

@@ -12,19 +12,19 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the Job controller of releases without finalizers (K@1.20, K@1.24:pkg/controller/job): only existing pods
+// Models the Job controller of releases without finalizers (v1.20, v1.24 pkg/controller/job): only existing pods
 // count, so a deleted pod is neither a failure nor a success. Backoff uses the work queue's rate limiter: a sync that
 // finds a new pod failure returns an error.
 
 var errNewFailure = errors.New("failed pod(s) detected")
 
 // legacyBackoff returns the delay before syncing a Job after one of its pods has failed.
-func (jm *jobController) oldBackoff(key api.Key) time.Duration {
+func (jm *jobController) legacyBackoff(key api.Key) time.Duration {
 	n := jm.queue.NumRequeues(key)
 	if n == 0 {
 		return 0
 	}
-	return min(jobBackoff<<min(n-1, 10), oldJobBackoffMax)
+	return min(jobBackoff<<min(n-1, 10), legacyJobBackoffMax)
 }
 
 // deadlineChanged requeues a started Job for its new deadline if activeDeadlineSeconds has changed.
@@ -37,8 +37,8 @@ func (jm *jobController) deadlineChanged(old, job *batchv1.Job) {
 
 // syncLegacy is the queue worker for releases without Job finalizers. It resets the Job's backoff only if trySyncLegacy
 // asks for that.
-func (jm *jobController) syncOld(p *sim.Proc, key api.Key) {
-	forget, err := jm.tryOld(p, key)
+func (jm *jobController) syncLegacy(p *sim.Proc, key api.Key) {
+	forget, err := jm.trySyncLegacy(p, key)
 	switch {
 	case err != nil:
 		jm.queue.AddRateLimited(key)
@@ -47,7 +47,7 @@ func (jm *jobController) syncOld(p *sim.Proc, key api.Key) {
 	}
 }
 
-func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err error) {
+func (jm *jobController) trySyncLegacy(p *sim.Proc, key api.Key) (forget bool, err error) {
 	cached, ok := jm.jobs.Get(key)
 	if !ok {
 		jm.expectations.Delete(key)
@@ -56,12 +56,12 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 	if jobFinished(cached) {
 		return true, nil
 	}
-	s := &jobSync{jobController: jm, key: key, job: cached.DeepCopy(), satisfied: jm.expectations.Satisfied(key)}
-	if err := s.lookOld(p); err != nil {
+	s := &jobSync{jobController: jm, key: key, job: cached.DeepCopy(), expectationsSatisfied: jm.expectations.Satisfied(key)}
+	if err := s.loadPodsLegacy(p); err != nil {
 		return false, err
 	}
 	if isIndexed(s.job) {
-		s.lookAtIndexes()
+		s.evaluateIndexes()
 	}
 	status := &s.job.Status
 	if status.StartTime == nil && !jobSuspended(s.job) {
@@ -72,26 +72,26 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 		}
 	}
 	newFailure, newSuccess := s.failed > status.Failed, s.succeeded > status.Succeeded
-	condition := s.endOld(newFailure)
+	condition := s.checkFailedLegacy(newFailure)
 	suspension, manageErr := false, error(nil)
 	if condition != nil {
 		manageErr = s.deletePods(p, s.activePods)
 		s.failed += int32(len(s.activePods))
 		s.active, s.ready = 0, 0
 	} else {
-		managed := s.satisfied && s.job.DeletionTimestamp == nil
+		managed := s.expectationsSatisfied && s.job.DeletionTimestamp == nil
 		if managed {
 			manageErr = s.manage(p)
 		}
-		if s.complete() {
+		if s.isComplete() {
 			condition = s.newCondition(batchv1.JobComplete, "", "")
 			status.CompletionTime = &condition.LastTransitionTime
 		} else if managed {
-			suspension = s.noteSuspension()
+			suspension = s.updateSuspendedCondition()
 		}
 	}
-	changed := s.noteCounts() || suspension
-	if isIndexed(s.job) && s.noteIndexes() {
+	changed := s.updateStatusCounts() || suspension
+	if isIndexed(s.job) && s.updateStatusIndexes() {
 		changed = true
 	}
 	if !changed && condition == nil && status.Succeeded == s.succeeded && status.Failed == s.failed {
@@ -104,9 +104,9 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 	if _, err := api.UpdateStatus(p, s.client, s.job.DeepCopy()); err != nil {
 		return newSuccess, err
 	}
-	s.finished = condition
+	s.finishedCondition = condition
 	if condition != nil {
-		s.recordEnd()
+		s.recordFinished()
 	}
 	if newFailure && condition == nil {
 		return newSuccess, errNewFailure // the error requeues the Job with backoff
@@ -115,7 +115,7 @@ func (jm *jobController) tryOld(p *sim.Proc, key api.Key) (forget bool, err erro
 }
 
 // loadPodsLegacy claims the Job's pods and counts them by phase.
-func (s *jobSync) lookOld(p *sim.Proc) (err error) {
+func (s *jobSync) loadPodsLegacy(p *sim.Proc) (err error) {
 	s.pods, err = s.claimPods(p, s.job, func(pod *corev1.Pod) bool { return selects(s.job.Spec.Selector, pod.Labels) })
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (s *jobSync) lookOld(p *sim.Proc) (err error) {
 }
 
 // checkFailedLegacy returns a Failed condition if the Job has exceeded its backoff limit or deadline, or nil.
-func (s *jobSync) endOld(newFailure bool) *batchv1.JobCondition {
+func (s *jobSync) checkFailedLegacy(newFailure bool) *batchv1.JobCondition {
 	limit := int32(6) // the default backoffLimit (pkg/apis/batch/v1/defaults.go)
 	if s.job.Spec.BackoffLimit != nil {
 		limit = *s.job.Spec.BackoffLimit

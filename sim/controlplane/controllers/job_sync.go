@@ -23,8 +23,8 @@ type jobSync struct {
 	pods, activePods           []*corev1.Pod
 	active, ready, terminating int32
 	succeeded, failed          int32
-	satisfied                  bool // all earlier pod creations and deletions have been observed
-	finished                   *batchv1.JobCondition
+	expectationsSatisfied      bool // all earlier pod creations and deletions have been observed
+	finishedCondition          *batchv1.JobCondition
 	backoff                    jobFailures
 	indexedSync
 }
@@ -33,50 +33,50 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 	cached, ok := jm.jobs.Get(key)
 	if !ok {
 		jm.expectations.Delete(key)
-		delete(jm.removing, key)
+		delete(jm.finalizerExpectations, key)
 	}
 	if !ok || jobFinished(cached) {
 		delete(jm.failures, key)
 		return nil
 	}
-	s := &jobSync{jobController: jm, key: key, job: cached.DeepCopy(), satisfied: jm.expectations.Satisfied(key)}
+	s := &jobSync{jobController: jm, key: key, job: cached.DeepCopy(), expectationsSatisfied: jm.expectations.Satisfied(key)}
 	if s.job.Status.UncountedTerminatedPods == nil {
 		s.job.Status.UncountedTerminatedPods = &batchv1.UncountedTerminatedPods{}
 	}
-	if err := s.look(p); err != nil {
+	if err := s.loadPods(p); err != nil {
 		return err
 	}
 	if s.job.Status.StartTime == nil && !jobSuspended(s.job) {
 		now := jm.now()
 		s.job.Status.StartTime = &now
 	}
-	s.finished = s.end()
+	s.finishedCondition = s.checkFinished()
 	if isIndexed(s.job) {
-		s.lookAtIndexes()
+		s.evaluateIndexes()
 	}
 	suspension, manageErr := false, error(nil)
-	if s.finished != nil {
+	if s.finishedCondition != nil {
 		manageErr = s.deleteActive(p)
 	} else {
-		managed := s.satisfied && s.job.DeletionTimestamp == nil
+		managed := s.expectationsSatisfied && s.job.DeletionTimestamp == nil
 		if managed {
 			manageErr = s.manage(p)
 		}
-		if s.complete() {
-			s.finished = s.successCondition()
+		if s.isComplete() {
+			s.finishedCondition = s.successCondition()
 		} else if managed {
-			suspension = s.noteSuspension()
+			suspension = s.updateSuspendedCondition()
 		}
 	}
-	changed := s.noteCounts() || suspension
-	if err := s.track(p, changed); err != nil {
+	changed := s.updateStatusCounts() || suspension
+	if err := s.trackStatus(p, changed); err != nil {
 		return err
 	}
 	return manageErr
 }
 
 // loadPods claims the Job's pods and counts them by state.
-func (s *jobSync) look(p *sim.Proc) error {
+func (s *jobSync) loadPods(p *sim.Proc) error {
 	c := claimer[*corev1.Pod]{manager: s.manager, owner: s.job, finalizer: batchv1.JobTrackingFinalizer,
 		match: func(pod *corev1.Pod) bool { return selects(s.job.Spec.Selector, pod.Labels) }}
 	var err error
@@ -96,16 +96,16 @@ func (s *jobSync) look(p *sim.Proc) error {
 		}
 	}
 	uncounted := s.job.Status.UncountedTerminatedPods
-	succeeded := s.newlyEnded(func(pod *corev1.Pod) bool {
+	succeeded := s.uncountedPods(func(pod *corev1.Pod) bool {
 		return pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(uncounted.Succeeded, pod.UID)
 	})
-	failed := s.newlyEnded(func(pod *corev1.Pod) bool {
+	failed := s.uncountedPods(func(pod *corev1.Pod) bool {
 		return s.isFailed(pod) && !slices.Contains(uncounted.Failed, pod.UID)
 	})
 	s.succeeded = s.job.Status.Succeeded + int32(len(succeeded)+len(uncounted.Succeeded))
 	s.failed = s.job.Status.Failed + int32(len(uncounted.Failed))
 	for _, pod := range failed {
-		if s.matchFailurePolicy(pod).counts {
+		if s.matchFailurePolicy(pod).countsAsFailure {
 			s.failed++
 		}
 	}
@@ -114,10 +114,10 @@ func (s *jobSync) look(p *sim.Proc) error {
 }
 
 // uncountedPods returns the pods that satisfy match and have not been counted yet.
-func (s *jobSync) newlyEnded(is func(*corev1.Pod) bool) []*corev1.Pod {
+func (s *jobSync) uncountedPods(match func(*corev1.Pod) bool) []*corev1.Pod {
 	var found []*corev1.Pod
 	for _, pod := range s.pods {
-		if s.counts(pod) && mayCount(s.job, pod) && is(pod) {
+		if s.isTracked(pod) && isCountable(s.job, pod) && match(pod) {
 			found = append(found, pod)
 		}
 	}
@@ -125,25 +125,25 @@ func (s *jobSync) newlyEnded(is func(*corev1.Pod) bool) []*corev1.Pod {
 }
 
 // isTracked reports whether pod still has a tracking finalizer that is not already being removed.
-func (s *jobSync) counts(pod *corev1.Pod) bool {
-	return hasJobFinalizer(pod) && !s.removing[s.key][string(pod.UID)]
+func (s *jobSync) isTracked(pod *corev1.Pod) bool {
+	return hasJobFinalizer(pod) && !s.finalizerExpectations[s.key][string(pod.UID)]
 }
 
 // isFailed reports whether pod counts as failed. A terminating pod does, unless the Job replaces only failed pods.
 func (s *jobSync) isFailed(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodFailed || !s.waitsForEnd() && pod.DeletionTimestamp != nil &&
+	return pod.Status.Phase == corev1.PodFailed || !s.onlyReplacesFailedPods() && pod.DeletionTimestamp != nil &&
 		pod.Status.Phase != corev1.PodSucceeded
 }
 
 // onlyReplacesFailedPods reports whether the Job waits for a terminating pod to fail before replacing it.
-func (s *jobSync) waitsForEnd() bool {
+func (s *jobSync) onlyReplacesFailedPods() bool {
 	policy := s.job.Spec.PodReplacementPolicy
 	return s.release.JobReplacementPolicy && policy != nil && *policy == batchv1.Failed || s.failurePolicy() != nil
 }
 
 // checkFinished returns the condition with which the Job finishes, or nil if it keeps running.
-func (s *jobSync) end() *batchv1.JobCondition {
-	if jobIs(s.job, batchv1.JobSuccessCriteriaMet) {
+func (s *jobSync) checkFinished() *batchv1.JobCondition {
+	if hasJobCondition(s.job, batchv1.JobSuccessCriteriaMet) {
 		return jobCondition(&s.job.Status, batchv1.JobSuccessCriteriaMet)
 	}
 	if c := jobCondition(&s.job.Status, batchv1.JobFailureTarget); c != nil && c.Status == corev1.ConditionTrue {
@@ -151,8 +151,8 @@ func (s *jobSync) end() *batchv1.JobCondition {
 	}
 	if s.failurePolicy() != nil {
 		for _, pod := range s.pods {
-			if f := s.matchFailurePolicy(pod); f.endsJob != "" && s.isFailed(pod) {
-				return s.newCondition(batchv1.JobFailureTarget, "PodFailurePolicy", f.endsJob)
+			if f := s.matchFailurePolicy(pod); f.failJobMessage != "" && s.isFailed(pod) {
+				return s.newCondition(batchv1.JobFailureTarget, "PodFailurePolicy", f.failJobMessage)
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func restartedTooOften(job *batchv1.Job, pods []*corev1.Pod, limit int32) bool {
 }
 
 // isComplete reports whether the Job has no active pods and enough successful ones.
-func (s *jobSync) complete() bool {
+func (s *jobSync) isComplete() bool {
 	if s.active > 0 {
 		return false
 	}
@@ -222,15 +222,15 @@ func (s *jobSync) deleteActive(p *sim.Proc) error {
 		}
 		return nil
 	})
-	if deleted != len(s.activePods) || !s.satisfied {
-		s.finished = nil // do not finish yet, because some pods may still be uncounted
+	if deleted != len(s.activePods) || !s.expectationsSatisfied {
+		s.finishedCondition = nil // do not finish yet, because some pods may still be uncounted
 	}
-	s.gone(int32(deleted), deletedReady)
+	s.markTerminating(int32(deleted), deletedReady)
 	return err
 }
 
 // markTerminating moves the given number of deleted pods from the active and ready counts to the terminating count.
-func (s *jobSync) gone(pods, ready int32) {
+func (s *jobSync) markTerminating(pods, ready int32) {
 	s.active -= pods
 	s.ready -= ready
 	s.terminating += pods
@@ -247,11 +247,11 @@ func (s *jobSync) manage(p *sim.Proc) error {
 	case s.succeeded > 0:
 		wanted = s.active // a work queue Job gets no new pods after the first success
 	}
-	if victims := s.surplus(int(s.active - wanted)); len(victims) > 0 {
+	if victims := s.podsToRemove(int(s.active - wanted)); len(victims) > 0 {
 		return s.deletePods(p, victims[:min(len(victims), burstReplicas)])
 	}
 	missing := int(wanted - s.active)
-	if s.waitsForEnd() {
+	if s.onlyReplacesFailedPods() {
 		missing -= int(s.terminating)
 	}
 	if missing <= 0 {
@@ -259,7 +259,7 @@ func (s *jobSync) manage(p *sim.Proc) error {
 	}
 	missing = min(missing, burstReplicas)
 	wait, indexes := time.Duration(0), []int(nil)
-	if !s.limitsIndexes() {
+	if !s.hasBackoffLimitPerIndex() {
 		wait = s.backoff.remaining(s.wallNow())
 	}
 	if isIndexed(s.job) && wait == 0 {
@@ -275,12 +275,12 @@ func (s *jobSync) manage(p *sim.Proc) error {
 }
 
 // podsToRemove returns the active pods to delete: all pods with a duplicate index, and more if needed to reach excess.
-func (s *jobSync) surplus(excess int) []*corev1.Pod {
-	order := victimOrder{now: s.wallNow(), rank: map[string]int{}}
+func (s *jobSync) podsToRemove(excess int) []*corev1.Pod {
+	order := podDeletionOrder{now: s.wallNow(), rank: map[string]int{}}
 	var victims []*corev1.Pod
 	left := s.activePods
 	if isIndexed(s.job) {
-		victims, left = s.duplicates(&order)
+		victims, left = s.splitDuplicates(&order)
 	}
 	if excess > len(victims) {
 		left = slices.Clone(left)
@@ -298,7 +298,7 @@ func (s *jobSync) createPods(p *sim.Proc, count int, indexes []int) error {
 		p.Because(cause)
 		pod := s.control.fromTemplate(&s.job.Spec.Template, s.job, ownerReference(s.job))
 		if indexes != nil {
-			s.giveIndex(pod, indexes[i])
+			s.assignIndex(pod, indexes[i])
 		}
 		if s.release.JobFinalizers && !hasJobFinalizer(pod) {
 			pod.Finalizers = append(pod.Finalizers, batchv1.JobTrackingFinalizer)
@@ -345,12 +345,12 @@ func (s *jobSync) deletePods(p *sim.Proc, pods []*corev1.Pod) error {
 		}
 		return err
 	})
-	s.gone(int32(deleted), ready)
+	s.markTerminating(int32(deleted), ready)
 	return err
 }
 
 // updateSuspendedCondition updates the Job's Suspended condition and reports whether it changed.
-func (s *jobSync) noteSuspension() bool {
+func (s *jobSync) updateSuspendedCondition() bool {
 	now, c := s.now(), jobCondition(&s.job.Status, batchv1.JobSuspended)
 	switch {
 	case jobSuspended(s.job) && (c == nil || c.Status != corev1.ConditionTrue):

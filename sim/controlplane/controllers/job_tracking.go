@@ -21,7 +21,7 @@ import (
 
 // updateStatusCounts sets the active, ready and terminating counts in the Job's status and reports whether they
 // changed.
-func (s *jobSync) noteCounts() bool {
+func (s *jobSync) updateStatusCounts() bool {
 	status := &s.job.Status
 	before := *status
 	status.Active = s.active
@@ -38,25 +38,25 @@ func (s *jobSync) noteCounts() bool {
 }
 
 // trackStatus counts terminated pods, removes their finalizers, and finishes the Job once all are counted.
-func (s *jobSync) track(p *sim.Proc, changed bool) error {
+func (s *jobSync) trackStatus(p *sim.Proc, changed bool) error {
 	held := map[types.UID]bool{} // UIDs of pods that still have the tracking finalizer
 	for _, pod := range s.pods {
-		if s.counts(pod) {
+		if s.isTracked(pod) {
 			held[pod.UID] = true
 		}
 	}
 	if s.moveCounted(held) {
 		changed = true
 	}
-	release, more, full := s.countEnded()
-	if isIndexed(s.job) && s.noteIndexes() {
+	release, more, full := s.addUncountedPods()
+	if isIndexed(s.job) && s.updateStatusIndexes() {
 		changed = true
 	}
-	if s.announceEnd() || more {
+	if s.addInterimCondition() || more {
 		changed = true
 	}
 	if changed {
-		if err := s.save(p); err != nil {
+		if err := s.saveStatus(p); err != nil {
 			return fmt.Errorf("tracking status: adding uncounted pods to status: %w", err)
 		}
 		s.failures[s.key], changed = s.backoff, false
@@ -67,15 +67,15 @@ func (s *jobSync) track(p *sim.Proc, changed bool) error {
 	if s.moveCounted(held) {
 		changed = true
 	}
-	done := !full && s.enactEnd()
+	done := !full && s.enactFinished()
 	if !done && !changed {
 		return nil
 	}
-	if err := s.save(p); err != nil {
+	if err := s.saveStatus(p); err != nil {
 		return fmt.Errorf("tracking status: removing uncounted pods from status: %w", err)
 	}
 	if done {
-		s.recordEnd()
+		s.recordFinished()
 	}
 	return nil
 }
@@ -97,26 +97,26 @@ func (s *jobSync) moveCounted(held map[types.UID]bool) (moved bool) {
 
 // addUncountedPods adds terminated pods to status.uncountedTerminatedPods and returns the pods whose finalizer can be
 // removed. full reports whether the list has reached its limit.
-func (s *jobSync) countEnded() (release []*corev1.Pod, changed, full bool) {
+func (s *jobSync) addUncountedPods() (release []*corev1.Pod, changed, full bool) {
 	u := s.job.Status.UncountedTerminatedPods
-	success := s.finished != nil && (s.finished.Type == batchv1.JobSuccessCriteriaMet)
+	success := s.finishedCondition != nil && (s.finishedCondition.Type == batchv1.JobSuccessCriteriaMet)
 	for _, pod := range s.pods {
 		failed := s.isFailed(pod)
-		if !s.counts(pod) || s.job.DeletionTimestamp == nil && s.finished == nil &&
+		if !s.isTracked(pod) || s.job.DeletionTimestamp == nil && s.finishedCondition == nil &&
 			pod.Status.Phase != corev1.PodSucceeded && (!failed || s.waitsForReplacement(pod)) {
 			continue
 		}
 		release = append(release, pod)
 		switch {
-		case !mayCount(s.job, pod):
+		case !isCountable(s.job, pod):
 		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded: // a successful pod of an Indexed Job is tracked by its index
-			changed = changed || !s.succeededBefore.has(indexOf(s.job, pod))
+			changed = changed || !s.prevSucceededIndexes.has(completionIndex(s.job, pod))
 		case pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(u.Failed, pod.UID):
 			if !slices.Contains(u.Succeeded, pod.UID) {
 				u.Succeeded, changed = append(u.Succeeded, pod.UID), true
 			}
-		case (failed || s.finished != nil && !success) && !slices.Contains(u.Failed, pod.UID):
-			if s.matchFailurePolicy(pod).counts {
+		case (failed || s.finishedCondition != nil && !success) && !slices.Contains(u.Failed, pod.UID):
+			if s.matchFailurePolicy(pod).countsAsFailure {
 				u.Failed, changed = append(u.Failed, pod.UID), true
 			}
 		}
@@ -129,26 +129,26 @@ func (s *jobSync) countEnded() (release []*corev1.Pod, changed, full bool) {
 
 // waitsForReplacement reports whether a failed pod must keep its finalizer until its index has a new pod.
 func (s *jobSync) waitsForReplacement(pod *corev1.Pod) bool {
-	return s.replaced != nil && s.replaced[indexOf(s.job, pod)] == pod
+	return s.awaitingReplacement != nil && s.awaitingReplacement[completionIndex(s.job, pod)] == pod
 }
 
 // addInterimCondition adds a FailureTarget or SuccessCriteriaMet condition, which records the Job's outcome before
 // finalizers are removed. It reports whether the status changed.
-func (s *jobSync) announceEnd() bool {
-	if s.finished == nil {
+func (s *jobSync) addInterimCondition() bool {
+	if s.finishedCondition == nil {
 		return false
 	}
-	switch c := s.finished; c.Type {
+	switch c := s.finishedCondition; c.Type {
 	case batchv1.JobFailureTarget:
 		s.job.Status.Conditions = append(s.job.Status.Conditions, *c)
-		s.finished = s.newCondition(batchv1.JobFailed, c.Reason, c.Message)
+		s.finishedCondition = s.newCondition(batchv1.JobFailed, c.Reason, c.Message)
 		return true
 	case batchv1.JobSuccessCriteriaMet:
-		announced := jobIs(s.job, batchv1.JobSuccessCriteriaMet)
+		announced := hasJobCondition(s.job, batchv1.JobSuccessCriteriaMet)
 		if !announced {
 			s.job.Status.Conditions = append(s.job.Status.Conditions, *c)
 		}
-		s.finished = s.newCondition(batchv1.JobComplete, c.Reason, c.Message)
+		s.finishedCondition = s.newCondition(batchv1.JobComplete, c.Reason, c.Message)
 		return !announced
 	}
 	return false
@@ -156,20 +156,20 @@ func (s *jobSync) announceEnd() bool {
 
 // enactFinished sets the Job's terminal condition and reports whether it did. It waits while pods are uncounted or, in
 // newer releases, still terminating.
-func (s *jobSync) enactEnd() bool {
+func (s *jobSync) enactFinished() bool {
 	u := s.job.Status.UncountedTerminatedPods
-	if s.finished == nil || len(u.Succeeded)+len(u.Failed) > 0 || s.release.JobEndsLast && s.terminating > 0 {
+	if s.finishedCondition == nil || len(u.Succeeded)+len(u.Failed) > 0 || s.release.JobAwaitsPodTermination && s.terminating > 0 {
 		return false
 	}
-	s.setCondition(*s.finished)
-	if s.finished.Type == batchv1.JobComplete {
-		s.job.Status.CompletionTime = &s.finished.LastTransitionTime
+	s.setCondition(*s.finishedCondition)
+	if s.finishedCondition.Type == batchv1.JobComplete {
+		s.job.Status.CompletionTime = &s.finishedCondition.LastTransitionTime
 	}
 	return true
 }
 
-func (s *jobSync) recordEnd() {
-	if s.finished.Type == batchv1.JobComplete {
+func (s *jobSync) recordFinished() {
+	if s.finishedCondition.Type == batchv1.JobComplete {
 		if s.job.Spec.Completions != nil && s.job.Status.Succeeded > *s.job.Spec.Completions {
 			s.control.record(s.job, corev1.EventTypeWarning, "TooManySucceededPods",
 				"Too many succeeded pods running after completion count reached", nil)
@@ -177,11 +177,11 @@ func (s *jobSync) recordEnd() {
 		s.control.record(s.job, corev1.EventTypeNormal, "Completed", "Job completed", nil)
 		return
 	}
-	s.control.record(s.job, corev1.EventTypeWarning, s.finished.Reason, s.finished.Message, nil)
+	s.control.record(s.job, corev1.EventTypeWarning, s.finishedCondition.Reason, s.finishedCondition.Message, nil)
 }
 
 // saveStatus writes the Job's status and continues with the object from the response.
-func (s *jobSync) save(p *sim.Proc) error {
+func (s *jobSync) saveStatus(p *sim.Proc) error {
 	updated, err := api.UpdateStatus(p, s.client, s.job.DeepCopy())
 	if err != nil {
 		return err
@@ -195,10 +195,10 @@ func (s *jobSync) save(p *sim.Proc) error {
 
 // removeFinalizers removes the tracking finalizer from pods and deletes their UIDs from held.
 func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[types.UID]bool) error {
-	cause, removing := s.kernel.Cause(), s.removing[s.key]
+	cause, removing := s.kernel.Cause(), s.finalizerExpectations[s.key]
 	if removing == nil && len(pods) > 0 {
 		removing = map[string]bool{}
-		s.removing[s.key] = removing
+		s.finalizerExpectations[s.key] = removing
 	}
 	for _, pod := range pods {
 		removing[string(pod.UID)] = true
@@ -215,7 +215,7 @@ func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[typ
 	})
 	if err != nil {
 		if s.moveCounted(held) {
-			_ = s.save(p) // best effort: the earlier error is the one to return
+			_ = s.saveStatus(p) // best effort: the earlier error is the one to return
 		}
 		return fmt.Errorf("tracking status: %w", err)
 	}
@@ -230,14 +230,14 @@ func (s *jobSync) newCondition(kind batchv1.JobConditionType, reason, message st
 
 func (s *jobSync) failureCondition(reason, message string) *batchv1.JobCondition {
 	kind := batchv1.JobFailed
-	if s.release.JobEndsLast {
+	if s.release.JobAwaitsPodTermination {
 		kind = batchv1.JobFailureTarget
 	}
 	return s.newCondition(kind, reason, message)
 }
 
 func (s *jobSync) successCondition() *batchv1.JobCondition {
-	if !s.release.JobEndsLast { // before v1.31 there are also no success policies, which added the condition's reason
+	if !s.release.JobAwaitsPodTermination { // before v1.31 there are also no success policies, which added the condition's reason
 		return s.newCondition(batchv1.JobComplete, "", "")
 	}
 	return s.newCondition(batchv1.JobSuccessCriteriaMet, batchv1.JobReasonCompletionsReached,
@@ -254,16 +254,16 @@ func (s *jobSync) failurePolicy() *batchv1.PodFailurePolicy {
 
 // podFailure is the result of matching a failed pod against a Job's pod failure policy.
 type podFailure struct {
-	endsJob   string // message with which the Job fails, or "" if it does not fail
-	endsIndex bool
-	counts    bool
+	failJobMessage  string // message with which the Job fails, or "" if it does not fail
+	failsIndex      bool
+	countsAsFailure bool
 }
 
 // matchFailurePolicy applies the first rule of the pod failure policy that matches a failed pod.
 func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailure {
 	policy := s.failurePolicy()
 	if policy == nil {
-		return podFailure{counts: true}
+		return podFailure{countsAsFailure: true}
 	}
 	for i := range policy.Rules {
 		rule := &policy.Rules[i]
@@ -286,14 +286,14 @@ func (s *jobSync) matchFailurePolicy(pod *corev1.Pod) podFailure {
 		case batchv1.PodFailurePolicyActionIgnore:
 			return podFailure{}
 		case batchv1.PodFailurePolicyActionFailJob:
-			return podFailure{endsJob: fmt.Sprintf("%s matching %s rule at index %d", what, rule.Action, i), counts: true}
+			return podFailure{failJobMessage: fmt.Sprintf("%s matching %s rule at index %d", what, rule.Action, i), countsAsFailure: true}
 		case batchv1.PodFailurePolicyActionFailIndex:
-			return podFailure{endsIndex: s.limitsIndexes(), counts: true}
+			return podFailure{failsIndex: s.hasBackoffLimitPerIndex(), countsAsFailure: true}
 		case batchv1.PodFailurePolicyActionCount:
-			return podFailure{counts: true}
+			return podFailure{countsAsFailure: true}
 		}
 	}
-	return podFailure{counts: true}
+	return podFailure{countsAsFailure: true}
 }
 
 func matchExitCodes(pod *corev1.Pod, want *batchv1.PodFailurePolicyOnExitCodesRequirement) *corev1.ContainerStatus {

@@ -42,30 +42,30 @@ func (tc *ttlAfterFinished) run() {
 
 func (tc *ttlAfterFinished) sync(p *sim.Proc, key api.Key) error {
 	job, ok := tc.jobs.Get(key)
-	if !ok || tc.waits(job) {
+	if !ok || tc.notExpired(job) {
 		return nil
 	}
 	fresh, err := api.GetObject[*batchv1.Job](p, tc.client, key.Namespace, key.Name)
 	if api.IsNotFound(err) {
 		return nil
 	}
-	if err != nil || tc.waits(fresh) {
+	if err != nil || tc.notExpired(fresh) {
 		return err
 	}
-	tc.because(fresh)
+	tc.setCause(fresh)
 	foreground := metav1.DeletePropagationForeground
 	return api.DeleteObject[*batchv1.Job](p, tc.client, key, api.DeleteOptions{PropagationPolicy: &foreground,
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID}})
 }
 
 // notExpired reports whether the Job must be kept. If its TTL is running, the Job is requeued for the expiry.
-func (tc *ttlAfterFinished) waits(job *batchv1.Job) bool {
+func (tc *ttlAfterFinished) notExpired(job *batchv1.Job) bool {
 	ttl := job.Spec.TTLSecondsAfterFinished
 	if job.DeletionTimestamp != nil || ttl == nil || !jobFinished(job) {
 		return true
 	}
 	c := jobCondition(&job.Status, batchv1.JobComplete)
-	if !jobIs(job, batchv1.JobComplete) {
+	if !hasJobCondition(job, batchv1.JobComplete) {
 		c = jobCondition(&job.Status, batchv1.JobFailed)
 	}
 	left := c.LastTransitionTime.Add(time.Duration(*ttl) * time.Second).Sub(tc.process.Machine().Clock().Now())

@@ -16,26 +16,26 @@ import (
 type controller interface{ run() }
 
 // controllerDescriptor describes a controller that --controllers can name.
-type known struct {
-	name  string // current name, then a space and the pre-v1.28 name if different; "" if it cannot be selected
-	since int    // first minor release that runs the controller; 0 means all releases
+type controllerDescriptor struct {
+	name       string // current name, then a space and the pre-v1.28 name if different; "" if it cannot be selected
+	firstMinor int    // first minor release that runs the controller; 0 means all releases
 	// construct creates the controller. It is nil if ksim does not model the controller.
-	make func(own *manager) controller
+	construct func(own *manager) controller
 }
 
 // disabledByDefault lists the controllers that '*' does not enable.
-var offByDefault = []string{"bootstrap-signer-controller", "token-cleaner-controller", "selinux-warning-controller"}
+var disabledByDefault = []string{"bootstrap-signer-controller", "token-cleaner-controller", "selinux-warning-controller"}
 
 // controllers creates the enabled controllers and starts their informers.
 func (m *manager) controllers() []controller {
 	var all []controller
-	for _, k := range m.known(newServicePods(m), m.withClient(m.options.RateLimit)) {
+	for _, k := range m.knownControllers(newServicePods(m), m.withClient(m.options.RateLimit)) {
 		switch {
-		case m.release.Minor < k.since || !m.options.wants(k.name):
-		case k.make != nil:
-			all = append(all, k.make(m.withClient(m.options.RateLimit)))
-		case slices.ContainsFunc(m.options.Controllers, k.isCalled):
-			m.process.Log(notModelled(strings.Fields(k.name)[0]))
+		case m.release.Minor < k.firstMinor || !m.options.isControllerEnabled(k.name):
+		case k.construct != nil:
+			all = append(all, k.construct(m.withClient(m.options.RateLimit)))
+		case slices.ContainsFunc(m.options.Controllers, k.hasName):
+			m.process.Log(unmodeledLogEntry(strings.Fields(k.name)[0]))
 		}
 	}
 	for _, inf := range m.shared.inOrder {
@@ -44,20 +44,22 @@ func (m *manager) controllers() []controller {
 	return all
 }
 
-func (k known) isCalled(name string) bool { return slices.Contains(strings.Fields(k.name), name) }
+func (k controllerDescriptor) hasName(name string) bool {
+	return slices.Contains(strings.Fields(k.name), name)
+}
 
 // unmodeledLogEntry is the log line for a controller that --controllers enables but ksim does not model.
-type notModelled string
+type unmodeledLogEntry string
 
-func (name notModelled) String() string { return "ksim does not model the " + string(name) }
+func (name unmodeledLogEntry) String() string { return "ksim does not model the " + string(name) }
 
 // checkControllers returns an error if --controllers names an unknown controller
 // (KubeControllerManagerOptions.Validate).
 func (o *Options) checkControllers(release *api.Release) error {
-	all := (&manager{release: release, options: o}).known(nil, nil)
+	all := (&manager{release: release, options: o}).knownControllers(nil, nil)
 	for _, word := range o.Controllers {
 		name := strings.TrimPrefix(word, "-")
-		if word != "*" && !slices.ContainsFunc(all, func(k known) bool { return k.isCalled(name) }) {
+		if word != "*" && !slices.ContainsFunc(all, func(k controllerDescriptor) bool { return k.hasName(name) }) {
 			return fmt.Errorf("%q is not in the list of known controllers", name)
 		}
 	}
@@ -65,7 +67,7 @@ func (o *Options) checkControllers(release *api.Release) error {
 }
 
 // isControllerEnabled reports whether --controllers enables the controller with the given space-separated names.
-func (o *Options) wants(names string) bool {
+func (o *Options) isControllerEnabled(names string) bool {
 	both, star := strings.Fields(names), false
 	if len(both) == 0 {
 		return true
@@ -77,27 +79,27 @@ func (o *Options) wants(names string) bool {
 		}
 		star = star || word == "*"
 	}
-	return star && !slices.Contains(offByDefault, both[0])
+	return star && !slices.Contains(disabledByDefault, both[0])
 }
 
 // firstMinorIf returns a controllerDescriptor.firstMinor value that enables a controller only if supported is true.
-func (m *manager) since(fact bool) int {
-	if fact {
+func (m *manager) firstMinorIf(supported bool) int {
+	if supported {
 		return 0
 	}
 	return m.release.Minor + 1
 }
 
 // knownControllers returns all controllers in start order. services and nodes hold state that several of them share.
-func (m *manager) known(services *servicePods, nodes *manager) []known {
+func (m *manager) knownControllers(services *servicePods, nodes *manager) []controllerDescriptor {
 	limit := m.options.RateLimit
-	return slices.Concat([]known{
-		{"node-lifecycle-controller nodelifecycle", 0, func(*manager) controller { return newNodeLifecycle(nodes) }},
+	return slices.Concat([]controllerDescriptor{
+		{"node-lifecycle-controller nodelifecycle", 0, func(*manager) controller { return newNodeLifecycleController(nodes) }},
 		{"taint-eviction-controller", 0, func(own *manager) controller {
 			if !m.release.SeparateTaintEviction { // up to v1.28, taint eviction is part of the node lifecycle controller and shares its client
 				own = nodes
 			}
-			return newTaintEviction(own)
+			return newTaintEvictionController(own)
 		}},
 		{"replicaset-controller replicaset", 0, func(own *manager) controller { return newReplicaSetController(own) }},
 		{"deployment-controller deployment", 0, func(own *manager) controller { return newDeploymentController(own) }},
@@ -110,26 +112,26 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 		{"persistentvolume-binder-controller persistentvolume-binder", 0,
 			func(own *manager) controller { return newVolumeController(own) }},
 		{"persistentvolume-attach-detach-controller attachdetach", 0,
-			func(own *manager) controller { return newAttachDetach(own) }},
+			func(own *manager) controller { return newAttachDetachController(own) }},
 		{"", 0, func(own *manager) controller { return newCSIAttacher(own) }}, // upstream, this runs as part of each CSI driver
 		{"pod-garbage-collector-controller podgc", 0, func(own *manager) controller { return newPodGC(own) }},
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
 		{"namespace-controller namespace", 0, func(*manager) controller { // namespace deletion needs a much higher rate limit (app/core.go)
-			return newNamespaceController(m.withClient(limit.Times(20, 100)))
+			return newNamespaceController(m.withClient(limit.Scale(20, 100)))
 		}},
 		{"endpoints-controller endpoint", 0,
 			func(own *manager) controller { return newEndpointsController(own, services) }},
 		{"disruption-controller disruption", 0, func(own *manager) controller { return newDisruptionController(own) }},
-		{"endpointslice-controller endpointslice", m.since(m.release.EndpointSlices),
+		{"endpointslice-controller endpointslice", m.firstMinorIf(m.release.EndpointSlices),
 			func(own *manager) controller { return newEndpointSliceController(own, services) }},
-		{"endpointslice-mirroring-controller endpointslicemirroring", m.since(m.release.EndpointSliceMirroring),
+		{"endpointslice-mirroring-controller endpointslicemirroring", m.firstMinorIf(m.release.EndpointSliceMirroring),
 			func(own *manager) controller { return newEndpointSliceMirroring(own, services) }},
-		{"ttl-after-finished-controller ttl-after-finished", m.since(m.release.JobTTL),
+		{"ttl-after-finished-controller ttl-after-finished", m.firstMinorIf(m.release.JobTTL),
 			func(own *manager) controller { return newTTLAfterFinished(own) }},
-		{"root-ca-certificate-publisher-controller root-ca-cert-publisher", rootCAFrom,
+		{"root-ca-certificate-publisher-controller root-ca-cert-publisher", rootCAMinor,
 			func(own *manager) controller { return newRootCAPublisher(own) }},
-		{"ephemeral-volume-controller ephemeral-volume", ephemeralVolumesFrom,
-			func(own *manager) controller { return newEphemeralVolumes(own) }},
+		{"ephemeral-volume-controller ephemeral-volume", ephemeralVolumesMinor,
+			func(own *manager) controller { return newEphemeralVolumeController(own) }},
 		{"persistentvolumeclaim-protection-controller pvc-protection", 0,
 			func(own *manager) controller { return newClaimProtection(own, services.podsByNS) }},
 		{"persistentvolume-protection-controller pv-protection", 0,
@@ -142,7 +144,7 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 			func(own *manager) controller { return newCertificateCleaner(own) }},
 		{"token-cleaner-controller tokencleaner", 0, func(own *manager) controller { return newTokenCleaner(own) }},
 		{"garbage-collector-controller garbagecollector", 0, func(*manager) controller {
-			return newGarbageCollector(m.withClient(limit.Times(2, 1))) // double the rate, because each deletion takes two requests (app/core.go)
+			return newGarbageCollector(m.withClient(limit.Scale(2, 1))) // double the rate, because each deletion takes two requests (app/core.go)
 		}},
 		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,
@@ -151,12 +153,12 @@ func (m *manager) known(services *servicePods, nodes *manager) []known {
 		{"persistentvolume-expander-controller persistentvolume-expander", 0, newVolumeExpander},
 		{"serviceaccount-token-controller serviceaccount-token", 0, newTokensController},
 		{"bootstrap-signer-controller bootstrapsigner", 0, newBootstrapSigner},
-	}, unmodelled)
+	}, unmodeledControllers)
 }
 
 // unmodeledControllers lists the controllers that ksim does not model. The API server warns about objects that depend
 // on one of them; see Resource.Warning in sim/api and Unattended in sim/api/warnings.
-var unmodelled = []known{
+var unmodeledControllers = []controllerDescriptor{
 	{name: "certificatesigningrequest-approving-controller csrapproving"}, // simulated kubelets do not request certificates
 	{name: "node-ipam-controller nodeipam"},                               // simulated kubelets register with their pod CIDR already set
 	{name: "ttl-controller ttl"},

@@ -59,7 +59,7 @@ func (nm *namespaceController) run() {
 
 // newServiceAccountController returns the controller that creates the "default" ServiceAccount in each namespace.
 func newServiceAccountController(m *manager) controller {
-	c := newSimple(m, "serviceaccount")
+	c := newSimpleController(m, "serviceaccount")
 	namespaces := informerFor[*corev1.Namespace](m, api.Namespaces)
 	accounts := informerFor[*corev1.ServiceAccount](m, api.ServiceAccounts)
 	c.watch(api.Namespaces, func(ns api.Object) { c.queue.Add(api.KeyOf(ns)) })
@@ -85,15 +85,15 @@ func newServiceAccountController(m *manager) controller {
 
 // contentRemainingError reports that a namespace still contains objects, with an estimate of how long their deletion
 // will take.
-type remaining struct{ estimate time.Duration }
+type contentRemainingError struct{ estimate time.Duration }
 
-func (e *remaining) Error() string {
+func (e *contentRemainingError) Error() string {
 	return fmt.Sprintf("some content remains, estimate %s", e.estimate)
 }
 
 func (nm *namespaceController) sync(p *sim.Proc, name string) {
 	err := nm.deleteNamespace(p, name)
-	var left *remaining
+	var left *contentRemainingError
 	switch {
 	case err == nil:
 		nm.queue.Forget(name)

@@ -18,7 +18,7 @@ import (
 // whereas upstream iterates over a map.
 
 // remainingContent describes what is left in a namespace after a deletion pass.
-type leftovers struct {
+type remainingContent struct {
 	estimate   time.Duration  // how long pods may take to terminate; 0 if their grace period is over
 	objects    map[string]int // number of remaining objects, by "resource.group"
 	finalizers map[string]int
@@ -37,21 +37,21 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 	if err != nil {
 		return err
 	}
-	nm.because(ns)
-	left := &leftovers{objects: map[string]int{}, finalizers: map[string]int{}}
+	nm.setCause(ns)
+	left := &remainingContent{objects: map[string]int{}, finalizers: map[string]int{}}
 	podsFirst := nm.deleteContent(p, ns, left)
-	if ns, err = nm.noteLeftovers(p, ns, left, podsFirst); err != nil {
+	if ns, err = nm.updateConditions(p, ns, left, podsFirst); err != nil {
 		return err
 	}
 	switch {
 	case len(left.failures) > 0:
 		return errors.New(strings.Join(left.failures, ", "))
 	case left.estimate > 0:
-		return &remaining{left.estimate}
+		return &contentRemainingError{left.estimate}
 	}
 	copied := ns.DeepCopy()
 	copied.Spec.Finalizers = nil
-	nm.because(ns)
+	nm.setCause(ns)
 	_, err = nm.client.Do(p, &api.Request{Verb: api.Update, Resource: api.Namespaces, Subresource: "finalize", Name: name,
 		Object: copied})
 	return err
@@ -59,7 +59,7 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 
 // deleteContent deletes the objects in a namespace. It reports whether it stopped after the pods because some of them
 // remain.
-func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *leftovers) (podsFirst bool) {
+func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *remainingContent) (podsFirst bool) {
 	cause := nm.kernel.Cause()
 	ordered := nm.release.OrderedNamespaceDeletion
 	if ordered {
@@ -99,7 +99,7 @@ func (nm *namespaceController) discover(p *sim.Proc) ([]*api.Resource, error) {
 }
 
 // deleteAll deletes all objects of one resource in a namespace and records in left what remains.
-func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, resource *api.Resource, left *leftovers) {
+func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, resource *api.Resource, left *remainingContent) {
 	cause := nm.kernel.Cause()
 	items, err := nm.contents(p, ns, resource)
 	estimate := nm.estimate(ns, items)
@@ -172,23 +172,23 @@ func (nm *namespaceController) estimate(ns *corev1.Namespace, objects []api.Obje
 
 // updateConditions updates the namespace's deletion conditions (status_condition_utils.go). Remaining content is not
 // reported while the controller is waiting for pods.
-func (nm *namespaceController) noteLeftovers(p *sim.Proc, ns *corev1.Namespace, left *leftovers,
+func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespace, left *remainingContent,
 	podsFirst bool) (*corev1.Namespace, error) {
 	if !nm.release.NamespaceConditions {
 		return ns, nil
 	}
-	said := map[corev1.NamespaceConditionType][2]string{}
+	problems := map[corev1.NamespaceConditionType][2]string{}
 	if n := len(left.failures); n > 0 {
-		said[corev1.NamespaceDeletionContentFailure] = [2]string{"ContentDeletionFailed",
+		problems[corev1.NamespaceDeletionContentFailure] = [2]string{"ContentDeletionFailed",
 			fmt.Sprintf("Failed to delete all resource types, %d remaining: %s", n, strings.Join(left.failures, ", "))}
 	}
 	if len(left.objects) > 0 && !podsFirst {
-		said[corev1.NamespaceContentRemaining] = [2]string{"SomeResourcesRemain", "Some resources are remaining: " +
-			counted(left.objects, "%s has %d resource instances")}
+		problems[corev1.NamespaceContentRemaining] = [2]string{"SomeResourcesRemain", "Some resources are remaining: " +
+			formatCounts(left.objects, "%s has %d resource instances")}
 	}
 	if len(left.finalizers) > 0 && !podsFirst {
-		said[corev1.NamespaceFinalizersRemaining] = [2]string{"SomeFinalizersRemain",
-			"Some content in the namespace has finalizers remaining: " + counted(left.finalizers, "%s in %d resource instances")}
+		problems[corev1.NamespaceFinalizersRemaining] = [2]string{"SomeFinalizersRemain",
+			"Some content in the namespace has finalizers remaining: " + formatCounts(left.finalizers, "%s in %d resource instances")}
 	}
 	copied := ns.DeepCopy()
 	changed := false
@@ -204,7 +204,7 @@ func (nm *namespaceController) noteLeftovers(p *sim.Proc, ns *corev1.Namespace, 
 			Message: "All content-preserving finalizers finished"},
 	} {
 		c.Status, c.LastTransitionTime = corev1.ConditionFalse, nm.now()
-		if bad, ok := said[c.Type]; ok {
+		if bad, ok := problems[c.Type]; ok {
 			c.Status = corev1.ConditionTrue
 			c.Reason = bad[0]
 			c.Message = bad[1]
@@ -239,7 +239,7 @@ func setNamespaceCondition(status *corev1.NamespaceStatus, c corev1.NamespaceCon
 }
 
 // formatCounts formats each name and count with format and returns the results, sorted and comma-separated.
-func counted(numbers map[string]int, format string) string {
+func formatCounts(numbers map[string]int, format string) string {
 	var all []string
 	for name, n := range numbers { // any order: sorted below
 		all = append(all, fmt.Sprintf(format, name, n))

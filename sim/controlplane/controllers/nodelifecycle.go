@@ -31,48 +31,48 @@ const (
 	// monitorPassDuration is an estimate of how long one pass over the nodes takes; not measured. The next pass starts
 	// one period after the previous one ends, so a grace period of n periods has expired by the nth pass after a
 	// heartbeat was seen. This matches real clusters, where nodes became Unknown 50.3s to 55.1s after the last renewal.
-	passTime = time.Millisecond
+	monitorPassDuration = time.Millisecond
 )
 
 // nodeLifecycleController monitors node heartbeats, and taints unhealthy nodes or evicts their pods.
-type nodeLifecycle struct {
+type nodeLifecycleController struct {
 	*manager
-	events         *controlplane.Recorder
-	health         map[string]*nodeHealth
-	places         []*nodeHealth // entries of health, cached by the node's position in the informer's store
-	zones          []*zone
-	zoneOf         map[string]*zone
-	nodeQueue      *controlplane.WorkQueue[string]
-	podQueue       *controlplane.WorkQueue[api.Key]
-	registered     int             // number of nodes registered with the controller
-	retry          map[string]bool // nodes on which some pods could not be marked not ready
-	generation     int             // number of the current monitoring pass, used to detect deleted nodes
-	tainting       taintingPass
-	evictByTimeout bool // evict after --pod-eviction-timeout instead of by taints
+	events           *controlplane.Recorder
+	health           map[string]*nodeHealth
+	healthByPosition []*nodeHealth // entries of health, cached by the node's position in the informer's store
+	zones            []*zone
+	zonesByKey       map[string]*zone
+	nodeQueue        *controlplane.WorkQueue[string]
+	podQueue         *controlplane.WorkQueue[api.Key]
+	registered       int             // number of nodes registered with the controller
+	nodesToRetry     map[string]bool // nodes on which some pods could not be marked not ready
+	generation       int             // number of the current monitoring pass, used to detect deleted nodes
+	tainting         taintingPass
+	evictByTimeout   bool // evict after --pod-eviction-timeout instead of by taints
 }
 
 // nodeHealth is the controller's record of a node. It is kept even after the node is deleted. Timeouts use the
 // controller's own clock; timestamps from the kubelet are compared only with each other.
 type nodeHealth struct {
-	name            string
-	node            *corev1.Node // the Node object as last inspected
-	excluded        bool         // the node is excluded from disruption checks
-	zone            *zone        // nil if the node is not registered
-	known           bool         // the node has been inspected at least once
-	probe           sim.Time     // when a new heartbeat was last observed
-	readyTransition sim.Time
-	ready           readyCondition // saved Ready condition of the last observed status
-	hasReady        bool
-	lease           *coordinationv1.Lease // the Lease as last inspected
-	renewed         time.Time             // renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
-	deleted         sim.EventID           // trace event of the Node's deletion
-	setBack         bool                  // the Lease's renewTime is older than the last accepted one
-	heartbeat       sim.EventID           // trace event of the last heartbeat's write
-	lost            sim.EventID           // the NodeNotReady trace event, if this controller has emitted one
-	queuedBy        sim.EventID           // trace event that caused the node to be queued for eviction
-	queuedAt        sim.Time
-	evicted         bool // the node's pods were deleted after --pod-eviction-timeout
-	seenIn          int
+	name               string
+	node               *corev1.Node // the Node object as last inspected
+	excluded           bool         // the node is excluded from disruption checks
+	zone               *zone        // nil if the node is not registered
+	observed           bool         // the node has been inspected at least once
+	probeTime          sim.Time     // when a new heartbeat was last observed
+	readyTransition    sim.Time
+	ready              readyCondition // saved Ready condition of the last observed status
+	hasReady           bool
+	lease              *coordinationv1.Lease // the Lease as last inspected
+	renewTime          time.Time             // renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
+	deletionEvent      sim.EventID           // trace event of the Node's deletion
+	leaseWentBackward  bool                  // the Lease's renewTime is older than the last accepted one
+	heartbeat          sim.EventID           // trace event of the last heartbeat's write
+	notReadyEvent      sim.EventID           // the NodeNotReady trace event, if this controller has emitted one
+	queuedBy           sim.EventID           // trace event that caused the node to be queued for eviction
+	queuedAt           sim.Time
+	evicted            bool // the node's pods were deleted after --pod-eviction-timeout
+	lastSeenGeneration int
 }
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
@@ -82,9 +82,9 @@ type readyCondition struct {
 	transition time.Time
 }
 
-func newNodeLifecycle(m *manager) *nodeLifecycle {
-	nc := &nodeLifecycle{manager: m, events: m.recorder("node-controller"), health: map[string]*nodeHealth{},
-		zoneOf: map[string]*zone{}, retry: map[string]bool{},
+func newNodeLifecycleController(m *manager) *nodeLifecycleController {
+	nc := &nodeLifecycleController{manager: m, events: m.recorder("node-controller"), health: map[string]*nodeHealth{},
+		zonesByKey: map[string]*zone{}, nodesToRetry: map[string]bool{},
 		nodeQueue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
 		podQueue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 	nc.evictByTimeout = !m.release.TaintBasedEvictions && !m.kernel.Broken("eviction timeout") ||
@@ -97,13 +97,13 @@ func newNodeLifecycle(m *manager) *nodeLifecycle {
 	}
 	m.nodes.Handle(controlplane.Handler[*corev1.Node]{
 		OnDelete: func(node *corev1.Node, _ bool) {
-			delete(nc.retry, node.Name)
+			delete(nc.nodesToRetry, node.Name)
 			if h := nc.health[node.Name]; h != nil {
-				h.deleted = nc.kernel.Cause()
+				h.deletionEvent = nc.kernel.Cause()
 			}
 		},
 	})
-	if m.release.LateNodePods {
+	if m.release.HandlesLateBoundPods {
 		m.pods.Handle(controlplane.Handler[*corev1.Pod]{
 			OnAdd:    func(pod *corev1.Pod) { nc.podUpdated(nil, pod) },
 			OnUpdate: nc.podUpdated,
@@ -112,20 +112,20 @@ func newNodeLifecycle(m *manager) *nodeLifecycle {
 	return nc
 }
 
-func (nc *nodeLifecycle) run() {
+func (nc *nodeLifecycleController) run() {
 	nc.whenSynced("nodelifecycle", func(p *sim.Proc) {
 		nc.nodeQueue.Run("node-taints", nodeWorkers, nc.doNoScheduleTaintingPass)
 		nc.podQueue.RunRetrying("node-pods", podWorkers, 0, nc.processPod)
 		nc.tainting.start(nc)
 		for {
 			nc.monitorNodeHealth(p)
-			p.Sleep(nc.options.NodeMonitorPeriod + passTime)
+			p.Sleep(nc.options.NodeMonitorPeriod + monitorPassDuration)
 		}
 	}, nc.leases, nc.nodes, nc.pods, nc.daemonSets)
 }
 
 // monitorNodeHealth runs one monitoring pass over all nodes. Healthy, unchanged nodes cost only a few comparisons.
-func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
+func (nc *nodeLifecycleController) monitorNodeHealth(p *sim.Proc) {
 	tick := nc.kernel.Cause()
 	nc.generation++
 	added := 0
@@ -150,7 +150,7 @@ func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
 		if h == nil {
 			continue // the node appeared during registration; the next pass handles it
 		}
-		if h.node == node && nc.unremarkable(h) {
+		if h.node == node && nc.needsNoUpdate(h) {
 			h.zone.count(h.excluded, true)
 			continue
 		}
@@ -163,7 +163,7 @@ func (nc *nodeLifecycle) monitorNodeHealth(p *sim.Proc) {
 }
 
 // inParallel calls fn for each node in work, with up to nodeWorkers calls at a time.
-func (nc *nodeLifecycle) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
+func (nc *nodeLifecycleController) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*sim.Proc, *nodeHealth)) {
 	cause := nc.kernel.Cause()
 	next := 0
 	_, _ = controlplane.Parallel(p, min(nodeWorkers, len(work)), func(p *sim.Proc,
@@ -180,36 +180,36 @@ func (nc *nodeLifecycle) inParallel(p *sim.Proc, work []*nodeHealth, fn func(*si
 
 // needsNoUpdate reports whether a node that is unchanged since the last pass is Ready, untainted and has a recent
 // heartbeat. As a side effect, it records any new heartbeat.
-func (nc *nodeLifecycle) unremarkable(h *nodeHealth) bool {
-	if !h.hasReady || h.ready.status != corev1.ConditionTrue || len(h.node.Spec.Taints) > 0 || nc.retry[h.name] ||
+func (nc *nodeLifecycleController) needsNoUpdate(h *nodeHealth) bool {
+	if !h.hasReady || h.ready.status != corev1.ConditionTrue || len(h.node.Spec.Taints) > 0 || nc.nodesToRetry[h.name] ||
 		nc.evictByTimeout {
 		return false
 	}
 	nc.observeLease(h)
-	return nc.kernel.Now() <= h.probe.Add(nc.options.NodeMonitorGracePeriod) && !h.zone.queue.has(h.name)
+	return nc.kernel.Now() <= h.probeTime.Add(nc.options.NodeMonitorGracePeriod) && !h.zone.queue.has(h.name)
 }
 
 // healthOf returns the record of the i-th node in the store, or nil. Positions rarely change, so it usually avoids a
 // map lookup.
-func (nc *nodeLifecycle) healthOf(i int) *nodeHealth {
+func (nc *nodeLifecycleController) healthOf(i int) *nodeHealth {
 	name := nc.nodes.At(i).Name
-	if i >= len(nc.places) {
-		nc.places = append(nc.places, make([]*nodeHealth, nc.nodes.Len()-i)...)
+	if i >= len(nc.healthByPosition) {
+		nc.healthByPosition = append(nc.healthByPosition, make([]*nodeHealth, nc.nodes.Len()-i)...)
 	}
-	if nc.places[i] == nil || nc.places[i].name != name {
-		nc.places[i] = nc.health[name]
+	if nc.healthByPosition[i] == nil || nc.healthByPosition[i].name != name {
+		nc.healthByPosition[i] = nc.health[name]
 	}
-	return nc.places[i]
+	return nc.healthByPosition[i]
 }
 
 // classify updates the zone of the i-th node and reports whether the node is new to the controller.
-func (nc *nodeLifecycle) classify(i int) (added bool) {
+func (nc *nodeLifecycleController) classify(i int) (added bool) {
 	node, h := nc.nodes.At(i), nc.healthOf(i)
 	if h == nil {
 		h = &nodeHealth{name: node.Name}
 		nc.health[node.Name] = h
 	}
-	h.seenIn = nc.generation
+	h.lastSeenGeneration = nc.generation
 	if h.zone == nil {
 		return true
 	}
@@ -223,7 +223,7 @@ func (nc *nodeLifecycle) classify(i int) (added bool) {
 
 // registerAdded registers new nodes. This removes their NoExecute taints, even those added by a previous leader, so the
 // tolerationSeconds of their pods start over.
-func (nc *nodeLifecycle) registerAdded(p *sim.Proc) {
+func (nc *nodeLifecycleController) registerAdded(p *sim.Proc) {
 	for i := 0; i < nc.nodes.Len(); i++ {
 		node := nc.nodes.At(i)
 		h := nc.health[node.Name]
@@ -244,16 +244,16 @@ func (nc *nodeLifecycle) registerAdded(p *sim.Proc) {
 
 // forgetDeleted unregisters deleted nodes. As upstream, their health records are kept, so a node recreated with the
 // same name inherits the old record.
-func (nc *nodeLifecycle) forgetDeleted() {
+func (nc *nodeLifecycleController) forgetDeleted() {
 	var gone []string
 	for name, h := range nc.health { // any order: sorted below
-		if h.zone != nil && h.seenIn != nc.generation {
+		if h.zone != nil && h.lastSeenGeneration != nc.generation {
 			gone = append(gone, name)
 		}
 	}
 	for _, name := range sorted(gone) {
 		h := nc.health[name]
-		nc.kernel.Because(h.deleted)
+		nc.kernel.Because(h.deletionEvent)
 		nc.recordNode(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
 		h.zone = nil
 		h.queuedBy = 0
@@ -263,7 +263,7 @@ func (nc *nodeLifecycle) forgetDeleted() {
 }
 
 // updateNode updates the health of one node during a monitoring pass, and starts or cancels eviction as needed.
-func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
+func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 	cause := nc.kernel.Cause()
 	var observed, current *corev1.NodeCondition
 	node := h.node
@@ -285,7 +285,7 @@ func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
 	}
 	h.zone.count(nc.isExcludedFromDisruption(node), current != nil && current.Status == corev1.ConditionTrue)
 	if current == nil {
-		delete(nc.retry, h.name)
+		delete(nc.nodesToRetry, h.name)
 		return
 	}
 	decisive := current
@@ -301,18 +301,18 @@ func (nc *nodeLifecycle) updateNode(p *sim.Proc, h *nodeHealth) {
 	if lost {
 		nc.recordNotReady(h, current)
 	}
-	if lost || nc.retry[h.name] && observed.Status != corev1.ConditionTrue {
-		if !nc.markPodsNotReady(p, nc.podsByNode.Get(h.name), h.name) && nc.release.LateNodePods {
-			nc.retry[h.name] = true
+	if lost || nc.nodesToRetry[h.name] && observed.Status != corev1.ConditionTrue {
+		if !nc.markPodsNotReady(p, nc.podsByNode.Get(h.name), h.name) && nc.release.HandlesLateBoundPods {
+			nc.nodesToRetry[h.name] = true
 			return
 		}
 	}
-	delete(nc.retry, h.name)
+	delete(nc.nodesToRetry, h.name)
 }
 
 // tryUpdateNodeHealth compares node with its saved health and sets its conditions to Unknown if no heartbeat was
 // observed within the grace period. It returns the Ready condition before and after.
-func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *corev1.Node) (observed,
+func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *corev1.Node) (observed,
 	current *corev1.NodeCondition, err error) {
 	now := nc.kernel.Now()
 	current = nodeCondition(node, corev1.NodeReady)
@@ -327,7 +327,7 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	if !nc.observeStatus(h, node, current) {
 		nc.observeLease(h)
 	}
-	if now <= h.probe.Add(grace) || current != nil && current.Status == corev1.ConditionUnknown ||
+	if now <= h.probeTime.Add(grace) || current != nil && current.Status == corev1.ConditionUnknown ||
 		nc.kernel.Broken("node monitor") {
 		return observed, current, nil // the node sent a recent heartbeat or is already Unknown
 	}
@@ -336,7 +336,7 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	setUnknown(&copied, nc.now())
 	current = nodeCondition(&copied, corev1.NodeReady)
 	cause := nc.kernel.Cause()
-	nc.kernel.Because(nc.silence(h))
+	nc.kernel.Because(nc.missedHeartbeatCause(h))
 	updated, err := api.UpdateStatus(p, nc.client, &copied)
 	if err != nil {
 		nc.kernel.Because(cause)
@@ -345,42 +345,42 @@ func (nc *nodeLifecycle) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealth, node *c
 	h.node = node
 	h.ready = readyOf(current)
 	h.hasReady = true
-	h.readyTransition, h.renewed = nc.kernel.Now(), time.Time{}
+	h.readyTransition, h.renewTime = nc.kernel.Now(), time.Time{}
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
-		h.renewed = h.lease.Spec.RenewTime.Time
+		h.renewTime = h.lease.Spec.RenewTime.Time
 	}
-	nc.because(updated)
+	nc.setCause(updated)
 	return observed, current, nil
 }
 
 // observeStatus records a heartbeat sent as a node status update, and reports whether there was a new one. A new
 // heartbeat also checks the Lease and, unless the Lease is newer, forgets it, so that the same Lease counts as a
 // heartbeat again in the next pass.
-func (nc *nodeLifecycle) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (anew bool) {
+func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (isNew bool) {
 	now := nc.kernel.Now()
-	first, had := !h.known, h.hasReady
-	h.known, h.hasReady = true, current != nil
+	first, had := !h.observed, h.hasReady
+	h.observed, h.hasReady = true, current != nil
 	switch {
 	case current == nil && first:
-		h.probe = nc.virtual(node.CreationTimestamp.Time)
-		h.readyTransition, h.heartbeat = h.probe, api.CauseOf(nc.kernel, node)
+		h.probeTime = nc.toSimTime(node.CreationTimestamp.Time)
+		h.readyTransition, h.heartbeat = h.probeTime, api.CauseOf(nc.kernel, node)
 		return false
 	case current == nil || had && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
 		return false
 	case !had || !current.LastTransitionTime.Time.Equal(h.ready.transition):
 		h.readyTransition = now
 	}
-	h.probe = now
+	h.probeTime = now
 	h.heartbeat = api.CauseOf(nc.kernel, node)
 	h.ready = readyOf(current)
 	if !nc.observeLease(h) {
-		h.lease, h.renewed = nil, time.Time{}
+		h.lease, h.renewTime = nil, time.Time{}
 	}
 	return true
 }
 
 // toSimTime converts a reading of the machine's wall clock to simulation time.
-func (nc *nodeLifecycle) virtual(t time.Time) sim.Time {
+func (nc *nodeLifecycleController) toSimTime(t time.Time) sim.Time {
 	return nc.kernel.Now().Add(-nc.process.Machine().Clock().Now().Sub(t))
 }
 
@@ -389,61 +389,61 @@ func readyOf(c *corev1.NodeCondition) readyCondition {
 }
 
 // observeLease records a heartbeat if the node's Lease has a newer renewTime, and reports whether it did.
-func (nc *nodeLifecycle) observeLease(h *nodeHealth) bool {
+func (nc *nodeLifecycleController) observeLease(h *nodeHealth) bool {
 	lease, ok := nc.leases.Named(corev1.NamespaceNodeLease, h.name)
 	if !ok || lease == h.lease {
 		return false
 	}
 	h.lease = lease
-	h.setBack = lease.Spec.RenewTime != nil && lease.Spec.RenewTime.Time.Before(h.renewed)
-	if lease.Spec.RenewTime == nil || !h.renewed.Before(lease.Spec.RenewTime.Time) {
+	h.leaseWentBackward = lease.Spec.RenewTime != nil && lease.Spec.RenewTime.Time.Before(h.renewTime)
+	if lease.Spec.RenewTime == nil || !h.renewTime.Before(lease.Spec.RenewTime.Time) {
 		return false
 	}
-	h.renewed = lease.Spec.RenewTime.Time
-	h.probe, h.heartbeat = nc.kernel.Now(), api.CauseOf(nc.kernel, lease)
+	h.renewTime = lease.Spec.RenewTime.Time
+	h.probeTime, h.heartbeat = nc.kernel.Now(), api.CauseOf(nc.kernel, lease)
 	return true
 }
 
 // missedHeartbeatCause returns the trace event that explains why a node's heartbeats stopped. It is used only for
 // tracing and never affects the controller's decisions.
-func (nc *nodeLifecycle) silence(h *nodeHealth) sim.EventID {
+func (nc *nodeLifecycleController) missedHeartbeatCause(h *nodeHealth) sim.EventID {
 	m := nc.process.Machine().Datacenter().Machine(h.name)
 	if m == nil {
 		return h.heartbeat
 	}
-	since := h.probe
+	since := h.probeTime
 	if h.heartbeat != 0 {
 		since = nc.kernel.Trace().Event(h.heartbeat).T
 	}
-	if h.setBack {
+	if h.leaseWentBackward {
 		return cmp.Or(m.Clock().SetBy(), h.heartbeat)
 	}
-	return cmp.Or(m.Absent("kubelet", since), nc.process.Hindered(since), h.heartbeat)
+	return cmp.Or(m.DowntimeCause("kubelet", since), nc.process.BlockedCause(since), h.heartbeat)
 }
 
 // recordNotReady records a NodeNotReady Event and a trace event with its cause.
-func (nc *nodeLifecycle) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
+func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1.NodeCondition) {
 	message := fmt.Sprintf("Node %s status is now: NodeNotReady", h.name)
-	trace := sim.Event{Level: sim.Story, Object: nodeObject(h.name), Details: sim.Details{How: "Reported"}}
+	trace := sim.Event{Level: sim.Story, Object: nodeTraceName(h.name), Details: sim.Details{How: "Reported"}}
 	if current.Status == corev1.ConditionUnknown {
-		trace.Cause = nc.silence(h)
+		trace.Cause = nc.missedHeartbeatCause(h)
 		trace.Since = h.heartbeat
 		trace.Wait = nc.options.NodeMonitorGracePeriod
 		trace.Setting = "node-monitor-grace-period"
 		trace.How = ""
-		if h.setBack {
+		if h.leaseWentBackward {
 			trace.How = "OlderHeartbeats"
 		}
 	} else if h.node != nil {
 		trace.Cause = api.CauseOf(nc.kernel, h.node)
 	}
-	h.lost = nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(h.name, h.node),
+	h.notReadyEvent = nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(h.name, h.node),
 		Reason: "NodeNotReady", Message: message, Trace: trace})
-	nc.kernel.Because(h.lost)
+	nc.kernel.Because(h.notReadyEvent)
 }
 
 // recordNode records an Event about a node, with a Detail-level trace event.
-func (nc *nodeLifecycle) recordNode(name, reason, message string) {
+func (nc *nodeLifecycleController) recordNode(name, reason, message string) {
 	node, _ := nc.nodes.Named("", name)
 	nc.events.Record(controlplane.Event{Resource: api.Nodes, Object: nodeReference(name, node), Reason: reason,
 		Message: message, Trace: sim.Event{Level: sim.Detail}})
@@ -451,7 +451,7 @@ func (nc *nodeLifecycle) recordNode(name, reason, message string) {
 
 // markPodsNotReady sets the Ready condition of pods on a lost node to False and leaves the rest of their status
 // unchanged. It reports whether all updates succeeded.
-func (nc *nodeLifecycle) markPodsNotReady(p *sim.Proc, pods []*corev1.Pod, node string) bool {
+func (nc *nodeLifecycleController) markPodsNotReady(p *sim.Proc, pods []*corev1.Pod, node string) bool {
 	cause := nc.kernel.Cause()
 	marked := 0
 	all := true
@@ -476,12 +476,12 @@ func (nc *nodeLifecycle) markPodsNotReady(p *sim.Proc, pods []*corev1.Pod, node 
 		if nc.release.NodeNotReadyPodEvents {
 			nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
 				Reason: "NodeNotReady", Message: "Node is not ready",
-				Trace: sim.Event{Level: sim.Detail, Related: nodeObject(node), Cause: cause}})
+				Trace: sim.Event{Level: sim.Detail, Related: nodeTraceName(node), Cause: cause}})
 		}
 	}
 	nc.kernel.Because(cause)
 	if marked > 0 {
-		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "PodsMarkedNotReady", Object: nodeObject(node),
+		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "PodsMarkedNotReady", Object: nodeTraceName(node),
 			Message: fmt.Sprintf("%s on %s no longer counted as ready; phase and containers still read Running",
 				plural(marked, "pod"), node), Details: sim.Details{Count: int64(marked)}})
 	}

@@ -11,12 +11,12 @@ import (
 )
 
 // Models how the node lifecycle controller handles individual pods (pkg/controller/nodelifecycle podUpdated and
-// processPod, v1.36; DeletePods of pkg/controller/util/node, K@1.12, K@1.20): pods bound to a node that is already lost
+// processPod, v1.36; DeletePods of pkg/controller/util/node, v1.12, v1.20): pods bound to a node that is already lost
 // are marked not ready. In releases without taint-based eviction, or with --enable-taint-manager=false, a lost node's
 // pods are deleted after --pod-eviction-timeout.
 
 // podUpdated queues a pod that has just been bound to a node that is not Ready.
-func (nc *nodeLifecycle) podUpdated(old, pod *corev1.Pod) {
+func (nc *nodeLifecycleController) podUpdated(old, pod *corev1.Pod) {
 	if pod.Spec.NodeName != "" && (old == nil || old.Spec.NodeName != pod.Spec.NodeName) {
 		if h := nc.health[pod.Spec.NodeName]; h != nil && h.hasReady && h.ready.status != corev1.ConditionTrue {
 			nc.podQueue.Add(api.KeyOf(pod))
@@ -24,7 +24,7 @@ func (nc *nodeLifecycle) podUpdated(old, pod *corev1.Pod) {
 	}
 }
 
-func (nc *nodeLifecycle) processPod(p *sim.Proc, key api.Key) error {
+func (nc *nodeLifecycleController) processPod(p *sim.Proc, key api.Key) error {
 	pod, ok := nc.pods.Get(key)
 	if !ok {
 		return nil
@@ -52,8 +52,8 @@ func (nc *nodeLifecycle) processPod(p *sim.Proc, key api.Key) error {
 
 // timedOut reports whether a node with the given Ready status has been unhealthy for longer than
 // --pod-eviction-timeout.
-func (nc *nodeLifecycle) timedOut(h *nodeHealth, ready corev1.ConditionStatus) bool {
-	since := h.probe // for Unknown, count from the last heartbeat
+func (nc *nodeLifecycleController) timedOut(h *nodeHealth, ready corev1.ConditionStatus) bool {
+	since := h.probeTime // for Unknown, count from the last heartbeat
 	if ready == corev1.ConditionFalse {
 		since = h.readyTransition
 	}
@@ -62,7 +62,7 @@ func (nc *nodeLifecycle) timedOut(h *nodeHealth, ready corev1.ConditionStatus) b
 
 // processTimeoutEviction queues a node for eviction once --pod-eviction-timeout has passed, or cancels the eviction if
 // the node is Ready again.
-func (nc *nodeLifecycle) processTimeoutEviction(p *sim.Proc, h *nodeHealth, ready corev1.ConditionStatus) {
+func (nc *nodeLifecycleController) processTimeoutEviction(p *sim.Proc, h *nodeHealth, ready corev1.ConditionStatus) {
 	switch {
 	case ready == corev1.ConditionTrue:
 		nc.cancelPodEviction(h)
@@ -71,30 +71,30 @@ func (nc *nodeLifecycle) processTimeoutEviction(p *sim.Proc, h *nodeHealth, read
 	}
 }
 
-func (nc *nodeLifecycle) cancelPodEviction(h *nodeHealth) {
+func (nc *nodeLifecycleController) cancelPodEviction(h *nodeHealth) {
 	h.zone.queue.remove(h.name)
 	h.queuedBy, h.evicted = 0, false
 }
 
 // evictPods queues a node for eviction. If the node has already been evicted, the given pods are deleted immediately
 // (nodeEvictionMap).
-func (nc *nodeLifecycle) evictPods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
-	if h.evicted && nc.release.LateNodePods {
+func (nc *nodeLifecycleController) evictPods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
+	if h.evicted && nc.release.HandlesLateBoundPods {
 		return nc.deletePods(p, h, pods)
 	}
-	nc.kernel.Because(nc.silence(h))
+	nc.kernel.Because(nc.missedHeartbeatCause(h))
 	nc.enqueueForEviction(h)
 	return true
 }
 
 // deletePods marks pods as NodeLost and deletes those that do not belong to a DaemonSet. It returns false if some could
 // not be marked or deleted.
-func (nc *nodeLifecycle) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
+func (nc *nodeLifecycleController) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.Pod) bool {
 	if len(pods) > 0 {
 		nc.recordNode(h.name, "DeletingAllPods", fmt.Sprintf("Node %s event: Deleting all Pods from Node %s.", h.name,
 			h.name))
 	}
-	cause, all := nc.silence(h), true
+	cause, all := nc.missedHeartbeatCause(h), true
 	for _, pod := range pods {
 		nc.kernel.Because(cause)
 		if pod.Status.Reason != "NodeLost" {
@@ -111,7 +111,7 @@ func (nc *nodeLifecycle) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.P
 		}
 		id := nc.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "NodeControllerEviction",
 			Message: fmt.Sprintf("Marking for deletion Pod %s from Node %s", pod.Name, h.name),
-			Trace: sim.Event{Level: sim.Story, Related: nodeObject(h.name), Since: h.heartbeat,
+			Trace: sim.Event{Level: sim.Story, Related: nodeTraceName(h.name), Since: h.heartbeat,
 				Wait: nc.options.PodEvictionTimeout, Setting: "pod-eviction-timeout", Cause: cause}})
 		nc.kernel.Because(id)
 		if err := api.DeleteObject[*corev1.Pod](p, nc.client, api.KeyOf(pod), api.DeleteOptions{}); err != nil &&
@@ -123,7 +123,7 @@ func (nc *nodeLifecycle) deletePods(p *sim.Proc, h *nodeHealth, pods []*corev1.P
 }
 
 // isDaemonPod reports whether a DaemonSet selects the pod (DaemonSetLister.GetPodDaemonSets).
-func (nc *nodeLifecycle) isDaemonPod(pod *corev1.Pod) bool {
+func (nc *nodeLifecycleController) isDaemonPod(pod *corev1.Pod) bool {
 	for i := range nc.daemonSets.Len() {
 		if ds := nc.daemonSets.At(i); ds.Namespace == pod.Namespace && selects(ds.Spec.Selector, pod.Labels) {
 			return true

@@ -71,13 +71,13 @@ func noScheduleDiff(node *corev1.Node) (add, remove []string) {
 }
 
 // enqueueNode queues a node whose NoSchedule taints do not match its conditions.
-func (nc *nodeLifecycle) enqueueNode(node *corev1.Node) {
+func (nc *nodeLifecycleController) enqueueNode(node *corev1.Node) {
 	if add, remove := noScheduleDiff(node); len(add)+len(remove) > 0 {
 		nc.nodeQueue.Add(node.Name)
 	}
 }
 
-func (nc *nodeLifecycle) doNoScheduleTaintingPass(p *sim.Proc, name string) {
+func (nc *nodeLifecycleController) doNoScheduleTaintingPass(p *sim.Proc, name string) {
 	node, ok := nc.nodes.Named("", name)
 	if !ok {
 		return
@@ -87,12 +87,12 @@ func (nc *nodeLifecycle) doNoScheduleTaintingPass(p *sim.Proc, name string) {
 		return
 	}
 	if nc.swapTaints(p, node, corev1.TaintEffectNoSchedule, add, remove) {
-		nc.tellTaints(sim.Event{Level: sim.Detail, Object: nodeObject(name)}, corev1.TaintEffectNoSchedule, add, remove)
+		nc.emitTaintChanges(sim.Event{Level: sim.Detail, Object: nodeTraceName(name)}, corev1.TaintEffectNoSchedule, add, remove)
 	}
 }
 
 // emitTaintChanges emits a trace event for each taint that was added to or removed from a node.
-func (nc *nodeLifecycle) tellTaints(e sim.Event, effect corev1.TaintEffect, add, remove []string) {
+func (nc *nodeLifecycleController) emitTaintChanges(e sim.Event, effect corev1.TaintEffect, add, remove []string) {
 	for _, key := range add {
 		e.Reason, e.Name = "TaintAdded", key+":"+string(effect)
 		e.Message = "taint " + e.Name + " added"
@@ -106,16 +106,16 @@ func (nc *nodeLifecycle) tellTaints(e sim.Event, effect corev1.TaintEffect, add,
 
 // processTaintBaseEviction queues an unhealthy node for its NoExecute taint, or removes the taint from a node that has
 // recovered.
-func (nc *nodeLifecycle) processTaintBaseEviction(p *sim.Proc, h *nodeHealth, node *corev1.Node,
+func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *nodeHealth, node *corev1.Node,
 	ready corev1.ConditionStatus) {
 	wanted, opposite := noExecuteTaint(ready)
 	switch {
 	case wanted == "":
-		h.lost = 0
+		h.notReadyEvent = 0
 		nc.markNodeAsReachable(p, node, "NodeReady")
 	case hasTaint(node, opposite, corev1.TaintEffectNoExecute):
 		if nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
-			nc.tellTaints(sim.Event{Level: sim.Story, Object: nodeObject(h.name)}, corev1.TaintEffectNoExecute,
+			nc.emitTaintChanges(sim.Event{Level: sim.Story, Object: nodeTraceName(h.name)}, corev1.TaintEffectNoExecute,
 				[]string{wanted}, []string{opposite})
 		}
 	default:
@@ -123,10 +123,10 @@ func (nc *nodeLifecycle) processTaintBaseEviction(p *sim.Proc, h *nodeHealth, no
 			h.zone.queue.remove(h.name)
 		}
 		switch { // if no case applies, this pass found the heartbeat missing and is already the cause
-		case h.lost != 0:
-			nc.kernel.Because(h.lost)
+		case h.notReadyEvent != 0:
+			nc.kernel.Because(h.notReadyEvent)
 		case ready == corev1.ConditionFalse:
-			nc.because(node) // the kubelet itself reported NotReady
+			nc.setCause(node) // the kubelet itself reported NotReady
 		}
 		nc.enqueueForEviction(h)
 	}
@@ -144,7 +144,7 @@ func noExecuteTaint(ready corev1.ConditionStatus) (wanted, opposite string) {
 	return "", ""
 }
 
-func (nc *nodeLifecycle) enqueueForEviction(h *nodeHealth) {
+func (nc *nodeLifecycleController) enqueueForEviction(h *nodeHealth) {
 	if !h.zone.queue.add(h.name, nc.kernel.Now()) {
 		return
 	}
@@ -156,7 +156,7 @@ func (nc *nodeLifecycle) enqueueForEviction(h *nodeHealth) {
 
 // markNodeAsReachable removes both NoExecute taints from a node and removes the node from the eviction queue. why
 // becomes the How field of the TaintRemoved trace event.
-func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why string) {
+func (nc *nodeLifecycleController) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why string) {
 	var remove []string
 	for _, key := range noExecuteKeys {
 		if hasTaint(node, key, corev1.TaintEffectNoExecute) {
@@ -164,11 +164,11 @@ func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why
 		}
 	}
 	for _, key := range remove {
-		nc.because(node)
+		nc.setCause(node)
 		if !nc.removeTaints(p, node, corev1.TaintEffectNoExecute, []string{key}) {
 			return // the next pass retries
 		}
-		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: nodeObject(node.Name),
+		nc.scope.Emit(sim.Event{Level: sim.Story, Reason: "TaintRemoved", Object: nodeTraceName(node.Name),
 			Message: "taint " + key + ":NoExecute removed", Details: sim.Details{How: why, Name: key + ":NoExecute"}})
 	}
 	if h := nc.health[node.Name]; h != nil && h.zone != nil {
@@ -179,14 +179,14 @@ func (nc *nodeLifecycle) markNodeAsReachable(p *sim.Proc, node *corev1.Node, why
 
 // taintingPass processes the zones' eviction queues every 100ms. Passes that would have nothing to do are skipped.
 type taintingPass struct {
-	nc      *nodeLifecycle
-	phase   sim.Time
-	timer   sim.Timer
-	at      sim.Time
-	running bool
+	nc          *nodeLifecycleController
+	phase       sim.Time
+	timer       sim.Timer
+	scheduledAt sim.Time
+	running     bool
 }
 
-func (t *taintingPass) start(nc *nodeLifecycle) { t.nc, t.phase = nc, nc.kernel.Now() }
+func (t *taintingPass) start(nc *nodeLifecycleController) { t.nc, t.phase = nc, nc.kernel.Now() }
 
 // schedule sets the timer for the next pass that has work to do.
 func (t *taintingPass) schedule() {
@@ -199,17 +199,17 @@ func (t *taintingPass) schedule() {
 		if len(z.queue.order) == 0 || z.limiter.rate <= 0 {
 			continue
 		}
-		if due := max(now, z.limiter.next, z.queue.order[0].processAt); at < 0 || due < at {
+		if due := max(now, z.limiter.nextTokenAt, z.queue.order[0].processAt); at < 0 || due < at {
 			at = due
 		}
 	}
-	if at < 0 || t.timer.Pending() && t.at <= at {
+	if at < 0 || t.timer.Pending() && t.scheduledAt <= at {
 		return
 	}
 	t.timer.Stop()
 	period := sim.Time(noExecutePeriod)
 	at = t.phase + (at-t.phase+period-1)/period*period
-	t.at = at
+	t.scheduledAt = at
 	t.timer = t.nc.scope.At(at, "NoExecute pass", func() {
 		t.running = true
 		t.nc.scope.Go("noexecute-taints", func(p *sim.Proc) {
@@ -221,7 +221,7 @@ func (t *taintingPass) schedule() {
 }
 
 // doNoExecuteTaintingPass taints the nodes at the head of each zone's queue, subject to the zone's rate limit.
-func (nc *nodeLifecycle) doNoExecuteTaintingPass(p *sim.Proc) {
+func (nc *nodeLifecycleController) doNoExecuteTaintingPass(p *sim.Proc) {
 	for _, z := range slices.Clone(nc.zones) {
 		for len(z.queue.order) > 0 {
 			first := z.queue.order[0]
@@ -239,7 +239,7 @@ func (nc *nodeLifecycle) doNoExecuteTaintingPass(p *sim.Proc) {
 
 // evictFromQueue taints one node or, with timeout-based eviction, deletes its pods. It returns false if it must be
 // retried.
-func (nc *nodeLifecycle) evictFromQueue(p *sim.Proc, name string) bool {
+func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool {
 	node, ok := nc.nodes.Named("", name)
 	h := nc.health[name]
 	if !ok || h == nil {
@@ -261,13 +261,13 @@ func (nc *nodeLifecycle) evictFromQueue(p *sim.Proc, name string) bool {
 	if !nc.swapTaints(p, node, corev1.TaintEffectNoExecute, []string{wanted}, []string{opposite}) {
 		return false
 	}
-	e := sim.Event{Level: sim.Story, Object: nodeObject(name)}
+	e := sim.Event{Level: sim.Story, Object: nodeTraceName(name)}
 	if waited := p.Now().Sub(h.queuedAt); waited > time.Second {
 		e.Since = h.queuedBy
 		e.Wait = waited
 		e.Setting = "node-eviction-rate"
 	}
 	h.queuedBy = 0
-	nc.tellTaints(e, corev1.TaintEffectNoExecute, []string{wanted}, nil)
+	nc.emitTaintChanges(e, corev1.TaintEffectNoExecute, []string{wanted}, nil)
 	return true
 }

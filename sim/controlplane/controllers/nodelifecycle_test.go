@@ -14,19 +14,19 @@ import (
 
 // In 36 real crashes, the node became Unknown 50.3s to 55.1s (median 53.2s) after its last successful Lease renewal.
 // The controller polls every 5s and counts from the pass in which it saw the new renewTime.
-func TestUnknownComesAGracePeriodAfterTheLastHeartbeatWasSeen(t *testing.T) {
+func TestNodeBecomesUnknownOneGracePeriodAfterLastHeartbeat(t *testing.T) {
 	var sum time.Duration
 	const runs = 30
 	for seed := range uint64(runs) {
-		b := newBench(t, seed, "v1.36")
-		for _, name := range names("n", 4) {
+		b := newFixture(t, seed, "v1.36")
+		for _, name := range numberedNames("n", 4) {
 			b.addNode(name, "")
 		}
 		b.start()
-		b.at(40*time.Second + time.Duration(seed)*300*time.Millisecond)
+		b.advanceTo(40*time.Second + time.Duration(seed)*300*time.Millisecond)
 		b.crash("n1")
-		at := b.when(3*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
-		since := at - b.renewed["n1"]
+		at := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+		since := at - b.lastRenewal["n1"]
 		assert.True(t, since >= 50*time.Second && since <= 55200*time.Millisecond, "seed %d: %s", seed, since)
 		sum += since
 		for _, kind := range []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure,
@@ -41,8 +41,8 @@ func TestUnknownComesAGracePeriodAfterTheLastHeartbeatWasSeen(t *testing.T) {
 // A dead node becomes NotReady, its pods become not ready, it gets both taints, and its pods are deleted after 300s.
 // The trace attributes each step to the crash.
 func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
-	for _, name := range names("n", 4) {
+	b := newFixture(t, 1, "v1.36")
+	for _, name := range numberedNames("n", 4) {
 		b.addNode(name, "")
 	}
 	b.addPod("bare", "n1")
@@ -52,15 +52,15 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 	}
 	b.server.Put(forever)
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	fault := b.crash("n1")
-	unknown := b.when(2*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
-	b.at(unknown + 250*time.Millisecond)
+	unknown := b.runUntil(2*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	b.advanceTo(unknown + 250*time.Millisecond)
 	assert.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoSchedule))
 	assert.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
 	assert.False(t, isPodReady(b.pod("bare")))
 	assert.Equal(t, corev1.PodRunning, b.pod("bare").Status.Phase)
-	deleted := b.when(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
+	deleted := b.runUntil(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
 	written := 0
 	for _, w := range b.server.Writes {
 		if w.Resource == api.Nodes && w.Subresource == "status" && w.Name == "n1" {
@@ -86,26 +86,26 @@ func TestDeadNodesPodsAreDeletedFiveMinutesAfterTheTaint(t *testing.T) {
 }
 
 func TestNodeThatReturnsKeepsItsPods(t *testing.T) {
-	b := newBench(t, 2, "v1.36")
-	for _, name := range names("n", 4) {
+	b := newFixture(t, 2, "v1.36")
+	for _, name := range numberedNames("n", 4) {
 		b.addNode(name, "")
 	}
 	b.addPod("bare", "n1")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	b.at(150 * time.Second)
+	b.advanceTo(150 * time.Second)
 	require.True(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
 	b.boot("n1")
-	b.at(150*time.Second + 20*time.Millisecond)
+	b.advanceTo(150*time.Second + 20*time.Millisecond)
 	assert.False(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoSchedule),
 		"NoSchedule goes at once")
-	b.at(155100 * time.Millisecond)
+	b.advanceTo(155100 * time.Millisecond)
 	assert.Empty(t, b.node("n1").Spec.Taints, "NoExecute goes at the next tick")
 	cancelled := b.events("TaintManagerEviction")
 	require.Len(t, cancelled, 1)
 	assert.Equal(t, "Cancelling deletion of Pod default/bare", cancelled[0].Message)
-	b.at(10 * time.Minute)
+	b.advanceTo(10 * time.Minute)
 	assert.Nil(t, b.pod("bare").DeletionTimestamp)
 }
 
@@ -115,19 +115,19 @@ func TestOlderReleasesTaintOneTickLater(t *testing.T) {
 	for version, want := range map[string]struct{ grace, late time.Duration }{ // any order: the runs are independent
 		"v1.31": {40 * time.Second, 5 * time.Second}, "v1.33": {50 * time.Second,
 			5 * time.Second}, "v1.34": {50 * time.Second, 0}} {
-		b := newBench(t, 3, version)
-		for _, name := range names("n", 4) {
+		b := newFixture(t, 3, version)
+		for _, name := range numberedNames("n", 4) {
 			b.addNode(name, "")
 		}
 		b.start()
-		b.at(30 * time.Second)
+		b.advanceTo(30 * time.Second)
 		b.crash("n1")
-		unknown := b.when(3*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
-		tainted := b.when(3*time.Minute, "taint", func() bool {
+		unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+		tainted := b.runUntil(3*time.Minute, "taint", func() bool {
 			return hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute)
 		})
 		assert.InDelta(t, want.late.Seconds(), (tainted - unknown).Seconds(), 0.2, version)
-		since := unknown - b.renewed["n1"]
+		since := unknown - b.lastRenewal["n1"]
 		assert.True(t, since >= want.grace && since <= want.grace+5200*time.Millisecond, "%s: %s", version, since)
 	}
 }
@@ -135,37 +135,37 @@ func TestOlderReleasesTaintOneTickLater(t *testing.T) {
 // Up to v1.12, --pod-eviction-timeout applies. Pods are deleted five minutes after the last heartbeat, not five minutes
 // after NotReady.
 func TestPodEvictionTimeoutCountsFromTheLastHeartbeat(t *testing.T) {
-	b := newBench(t, 4, "v1.12")
-	for _, name := range names("n", 4) {
+	b := newFixture(t, 4, "v1.12")
+	for _, name := range numberedNames("n", 4) {
 		b.addNode(name, "")
 	}
 	b.addPod("bare", "n1")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	deleted := b.when(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
-	since := deleted - b.renewed["n1"]
+	deleted := b.runUntil(10*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
+	since := deleted - b.lastRenewal["n1"]
 	assert.True(t, since >= 300*time.Second && since <= 311*time.Second, "%s", since)
 	assert.Equal(t, "NodeLost", b.pod("bare").Status.Reason)
 	assert.False(t, hasTaint(b.node("n1"), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute))
 }
 
 // The controller taints one node every ten seconds, so the eviction timers of nodes that die together are staggered.
-func TestNodesAreTaintedOneEachTenSeconds(t *testing.T) {
-	b := newBench(t, 5, "v1.36")
-	for _, name := range names("n", 12) {
+func TestOneNodeIsTaintedEveryTenSeconds(t *testing.T) {
+	b := newFixture(t, 5, "v1.36")
+	for _, name := range numberedNames("n", 12) {
 		b.addNode(name, "")
 	}
 	b.start()
-	b.at(30 * time.Second)
-	b.crash(names("n", 6)...) // half of the nodes, which is below the disruption threshold
+	b.advanceTo(30 * time.Second)
+	b.crash(numberedNames("n", 6)...) // half of the nodes, which is below the disruption threshold
 	var at []time.Duration
 	b.kernel.Observe(func(e sim.Event) {
 		if e.Reason == "TaintAdded" && e.Level == sim.Story {
 			at = append(at, e.T.Duration())
 		}
 	})
-	b.at(4 * time.Minute)
+	b.advanceTo(4 * time.Minute)
 	require.Len(t, at, 6)
 	for i := 1; i < len(at); i++ {
 		assert.InDelta(t, 10, (at[i] - at[i-1]).Seconds(), 0.3)
@@ -175,18 +175,18 @@ func TestNodesAreTaintedOneEachTenSeconds(t *testing.T) {
 // From recording 04: when four of six nodes die, the one tainted before the zone exceeded 55% keeps its taint and is
 // evicted. The others never get the NoExecute taint.
 func TestPartialDisruptionStopsNewTaintsOnly(t *testing.T) {
-	b := newBench(t, 6, "v1.36")
-	for _, name := range names("n", 6) {
+	b := newFixture(t, 6, "v1.36")
+	for _, name := range numberedNames("n", 6) {
 		b.addNode(name, "")
 	}
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	b.at(45 * time.Second)
+	b.advanceTo(45 * time.Second)
 	b.crash("n2", "n3", "n4")
-	b.at(5 * time.Minute)
+	b.advanceTo(5 * time.Minute)
 	var tainted []string
-	for _, name := range names("n", 6) {
+	for _, name := range numberedNames("n", 6) {
 		if hasTaint(b.node(name), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute) {
 			tainted = append(tainted, name)
 		}
@@ -200,57 +200,57 @@ func TestPartialDisruptionStopsNewTaintsOnly(t *testing.T) {
 // If no node sends heartbeats, no pods are evicted and NoExecute taints are removed. When nodes recover, all get a new
 // grace period.
 func TestAllNodesLostStopsEvictions(t *testing.T) {
-	b := newBench(t, 7, "v1.36")
-	for _, name := range names("n", 3) {
+	b := newFixture(t, 7, "v1.36")
+	for _, name := range numberedNames("n", 3) {
 		b.addNode(name, "")
 	}
 	b.addPod("bare", "n1")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1", "n2", "n3")
-	b.at(10 * time.Minute)
-	for _, name := range names("n", 3) {
+	b.advanceTo(10 * time.Minute)
+	for _, name := range numberedNames("n", 3) {
 		assert.False(t, hasTaint(b.node(name), corev1.TaintNodeUnreachable, corev1.TaintEffectNoExecute), name)
-		assert.Equal(t, corev1.ConditionUnknown, ready(b.node(name)))
+		assert.Equal(t, corev1.ConditionUnknown, readyStatus(b.node(name)))
 	}
 	assert.Nil(t, b.pod("bare").DeletionTimestamp)
 	assert.False(t, isPodReady(b.pod("bare")), "pods are marked not ready all the same")
 	require.Len(t, b.events("FullDisruption"), 1)
 	b.boot("n2")
-	b.at(11 * time.Minute)
-	assert.Equal(t, corev1.ConditionTrue, ready(b.node("n2")))
+	b.advanceTo(11 * time.Minute)
+	assert.Equal(t, corev1.ConditionTrue, readyStatus(b.node("n2")))
 }
 
 // Eviction timers do not survive a controller restart. The new controller removes the taints in its first pass and
 // starts over.
-func TestRestartedControllerStartsTheCountdownsAnew(t *testing.T) {
-	b := newBench(t, 8, "v1.36")
-	for _, name := range names("n", 4) {
+func TestControllerRestartResetsEvictionTimers(t *testing.T) {
+	b := newFixture(t, 8, "v1.36")
+	for _, name := range numberedNames("n", 4) {
 		b.addNode(name, "")
 	}
 	b.addPod("bare", "n1")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	b.at(4 * time.Minute)
+	b.advanceTo(4 * time.Minute)
 	b.start()
-	b.at(4*time.Minute + time.Second)
+	b.advanceTo(4*time.Minute + time.Second)
 	require.NotEmpty(t, b.events("TaintRemoved"))
-	deleted := b.when(20*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
+	deleted := b.runUntil(20*time.Minute, "deletion", func() bool { return b.pod("bare").DeletionTimestamp != nil })
 	assert.InDelta(t, (9 * time.Minute).Seconds(), deleted.Seconds(), 5)
 }
 
 // A node that died while no controller was running is detected a full grace period after the new controller starts.
 func TestNewControllerGivesEveryNodeAFreshGracePeriod(t *testing.T) {
-	b := newBench(t, 9, "v1.36")
-	for _, name := range names("n", 4) {
+	b := newFixture(t, 9, "v1.36")
+	for _, name := range numberedNames("n", 4) {
 		b.addNode(name, "")
 	}
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	b.at(10 * time.Minute)
+	b.advanceTo(10 * time.Minute)
 	b.start()
-	at := b.when(15*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
+	at := b.runUntil(15*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
 	assert.InDelta(t, 652.5, at.Seconds(), 2.6)
 }
 
@@ -271,14 +271,14 @@ func TestZoneStates(t *testing.T) {
 // During a partial disruption, evictions continue at a tenth of the rate in zones with more than 50 nodes, and stop in
 // smaller zones.
 func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
-	b := newBench(t, 10, "v1.36")
-	nc := &nodeLifecycle{manager: &manager{options: b.options, kernel: b.kernel}}
+	b := newFixture(t, 10, "v1.36")
+	nc := &nodeLifecycleController{manager: &manager{options: b.options, kernel: b.kernel}}
 	for size, want := range map[int]perMillion{50: 0, 51: 10_000} { // any order: the cases are independent
-		z := &zone{ready: 5, notReady: size - 5, limiter: newLimiter(100_000)}
+		z := &zone{ready: 5, notReady: size - 5, limiter: newEvictionLimiter(100_000)}
 		nc.setLimiter(z, statePartialDisruption)
 		assert.Equal(t, want, z.limiter.rate)
 	}
-	l := newLimiter(10_000)
+	l := newEvictionLimiter(10_000)
 	assert.True(t, l.tryAccept(0))
 	assert.False(t, l.tryAccept(sim.Time(99*time.Second)))
 	assert.True(t, l.tryAccept(sim.Time(100*time.Second)))
@@ -286,18 +286,18 @@ func TestLargeZonesEvictTenTimesSlower(t *testing.T) {
 
 // Changing the rate of an empty limiter leaves it empty (SwapLimiter).
 func TestSwappedLimiterStaysEmpty(t *testing.T) {
-	l := newLimiter(100_000)
+	l := newEvictionLimiter(100_000)
 	require.True(t, l.tryAccept(0))
 	l.swap(sim.Time(time.Second), 10_000)
 	assert.False(t, l.tryAccept(sim.Time(2*time.Second)))
-	full := newLimiter(100_000)
+	full := newEvictionLimiter(100_000)
 	full.swap(0, 10_000)
 	assert.True(t, full.tryAccept(0))
 }
 
-func TestAnEvictionRateOfOneDoesNotComeBackFromNone(t *testing.T) {
+func TestEvictionRateOfOneIsNotRestoredFromZero(t *testing.T) {
 	for rate, back := range map[perMillion]bool{1_000_000: false, 900_000: true} { // any order: the cases are independent
-		l := newLimiter(rate)
+		l := newEvictionLimiter(rate)
 		l.swap(0, 0)
 		l.swap(0, rate)
 		assert.Equal(t, back, l.tryAccept(sim.Time(time.Hour)), "%s/s", &rate)
@@ -305,8 +305,8 @@ func TestAnEvictionRateOfOneDoesNotComeBackFromNone(t *testing.T) {
 }
 
 func BenchmarkMonitorTickOfHealthyNodes(b *testing.B) {
-	tb := newBench(&testing.T{}, 1, "v1.36")
-	for _, name := range names("n", 5000) {
+	tb := newFixture(&testing.T{}, 1, "v1.36")
+	for _, name := range numberedNames("n", 5000) {
 		tb.addNode(name, "")
 	}
 	tb.start()

@@ -30,8 +30,8 @@ type zone struct {
 	key             string
 	state           zoneState
 	ready, notReady int // node counts in the current monitoring pass
-	queue           nodeQueue
-	limiter         limiter
+	queue           evictionQueue
+	limiter         evictionLimiter
 }
 
 func (z *zone) reset() { z.ready, z.notReady = 0, 0 }
@@ -49,7 +49,7 @@ func (z *zone) count(excluded, ready bool) {
 
 // isExcludedFromDisruption reports whether a node is left out of its zone's counts, because of its label or, in old
 // releases, its name.
-func (nc *nodeLifecycle) isExcludedFromDisruption(node *corev1.Node) bool {
+func (nc *nodeLifecycleController) isExcludedFromDisruption(node *corev1.Node) bool {
 	if nc.release.MasterNamesExcluded && isMasterName(node.Name) {
 		return true
 	}
@@ -57,7 +57,7 @@ func (nc *nodeLifecycle) isExcludedFromDisruption(node *corev1.Node) bool {
 	return labelled && nc.release.DisruptionExclusionLabel
 }
 
-// isMasterName reports whether a node name ends in "master", or in "master-" and three more characters (K@1.20
+// isMasterName reports whether a node name ends in "master", or in "master-" and three more characters (v1.20
 // legacyIsMasterNode).
 func isMasterName(name string) bool {
 	return strings.HasSuffix(name, "master") || len(name) >= 10 && strings.HasSuffix(name[:len(name)-3], "master-")
@@ -93,11 +93,11 @@ func zoneKey(node *corev1.Node) string {
 	return region + ":\x00:" + z
 }
 
-func (nc *nodeLifecycle) zoneNamed(key string) *zone {
-	z := nc.zoneOf[key]
+func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
+	z := nc.zonesByKey[key]
 	if z == nil {
-		z = &zone{key: key, state: stateInitial, limiter: newLimiter(nc.options.NodeEvictionRate)}
-		nc.zoneOf[key] = z
+		z = &zone{key: key, state: stateInitial, limiter: newEvictionLimiter(nc.options.NodeEvictionRate)}
+		nc.zonesByKey[key] = z
 		nc.zones = append(nc.zones, z)
 	}
 	return z
@@ -105,14 +105,14 @@ func (nc *nodeLifecycle) zoneNamed(key string) *zone {
 
 // handleDisruption slows down evictions in zones where most nodes are not Ready, and stops them if no zone has a Ready
 // node.
-func (nc *nodeLifecycle) handleDisruption(p *sim.Proc) {
+func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
 	allAre, allWere := true, true
 	for _, z := range nc.zones {
 		if z.ready+z.notReady == 0 { // no node was counted, so treat the zone as new
 			z.state = stateInitial
 			continue
 		}
-		if nc.stateNow(z) != stateFullDisruption || nc.kernel.Broken("full disruption") {
+		if nc.currentZoneState(z) != stateFullDisruption || nc.kernel.Broken("full disruption") {
 			allAre = false
 		}
 		if z.state != stateFullDisruption {
@@ -127,8 +127,8 @@ func (nc *nodeLifecycle) handleDisruption(p *sim.Proc) {
 		nc.leaveMasterDisruption()
 	default:
 		for _, z := range nc.zones {
-			if state := nc.stateNow(z); z.ready+z.notReady > 0 && state != z.state {
-				nc.tellZoneState(z, state)
+			if state := nc.currentZoneState(z); z.ready+z.notReady > 0 && state != z.state {
+				nc.emitZoneState(z, state)
 				nc.setLimiter(z, state)
 				z.state = state
 			}
@@ -137,7 +137,7 @@ func (nc *nodeLifecycle) handleDisruption(p *sim.Proc) {
 	nc.tainting.schedule()
 }
 
-func (nc *nodeLifecycle) stateNow(z *zone) zoneState {
+func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
 	state := computeZoneState(z.ready, z.notReady, nc.options.UnhealthyZoneThreshold)
 	if state == statePartialDisruption && nc.kernel.Broken("partial disruption") {
 		return stateNormal
@@ -147,7 +147,7 @@ func (nc *nodeLifecycle) stateNow(z *zone) zoneState {
 
 // enterMasterDisruption stops all evictions. If no node is Ready, the problem is more likely in the control plane than
 // in the nodes.
-func (nc *nodeLifecycle) enterMasterDisruption(p *sim.Proc) {
+func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 	message := "all nodes are NotReady: no pod is evicted any more"
 	if !nc.evictByTimeout {
 		message += ", and no node keeps a NoExecute taint"
@@ -173,24 +173,24 @@ func (nc *nodeLifecycle) enterMasterDisruption(p *sim.Proc) {
 
 // leaveMasterDisruption gives every node a full new grace period, because no heartbeats could be received during the
 // disruption.
-func (nc *nodeLifecycle) leaveMasterDisruption() {
+func (nc *nodeLifecycleController) leaveMasterDisruption() {
 	nc.emit(sim.Event{Level: sim.Story, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
 		Message: "some nodes are Ready again: every node gets a fresh grace period",
 		Wait:    nc.options.NodeMonitorGracePeriod, Setting: "node-monitor-grace-period"})
 	now := nc.kernel.Now()
 	for _, node := range nc.nodes.List() {
 		if h := nc.health[node.Name]; h != nil {
-			h.probe, h.readyTransition = now, now
+			h.probeTime, h.readyTransition = now, now
 		}
 	}
 	for _, z := range nc.zones {
-		state := nc.stateNow(z)
+		state := nc.currentZoneState(z)
 		nc.setLimiter(z, state)
 		z.state = state
 	}
 }
 
-func (nc *nodeLifecycle) setLimiter(z *zone, state zoneState) {
+func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
 	now := nc.kernel.Now()
 	switch state {
 	case stateNormal, stateFullDisruption:
@@ -204,7 +204,7 @@ func (nc *nodeLifecycle) setLimiter(z *zone, state zoneState) {
 	}
 }
 
-func (nc *nodeLifecycle) tellZoneState(z *zone, state zoneState) {
+func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 	if z.state == stateInitial && state == stateNormal {
 		return
 	}
@@ -223,12 +223,12 @@ func (nc *nodeLifecycle) tellZoneState(z *zone, state zoneState) {
 		level = sim.Detail
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
-		Setting: "unhealthy-zone-threshold", Message: z.losses() + ": " + what,
-		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Of: int64(z.ready + z.notReady)}})
+		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + ": " + what,
+		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Total: int64(z.ready + z.notReady)}})
 }
 
 // describeNotReady describes how many of the zone's nodes are NotReady.
-func (z *zone) losses() string {
+func (z *zone) describeNotReady() string {
 	where := ""
 	if z.key != "" {
 		where = " in " + z.name()
@@ -256,7 +256,7 @@ func (z *zone) name() string {
 
 // evictionQueue is the ordered queue of nodes waiting to be tainted. A processed node is remembered until it is
 // removed, so that it is not processed twice (UniqueQueue with RemoveFromQueue and Remove).
-type nodeQueue struct {
+type evictionQueue struct {
 	order []queuedNode
 	known map[string]bool
 }
@@ -266,9 +266,9 @@ type queuedNode struct {
 	processAt sim.Time
 }
 
-func (q *nodeQueue) has(name string) bool { return q.known[name] }
+func (q *evictionQueue) has(name string) bool { return q.known[name] }
 
-func (q *nodeQueue) add(name string, now sim.Time) bool {
+func (q *evictionQueue) add(name string, now sim.Time) bool {
 	if q.known[name] {
 		return false
 	}
@@ -281,11 +281,11 @@ func (q *nodeQueue) add(name string, now sim.Time) bool {
 }
 
 // done takes a node off the queue but remembers it, so that it cannot be added again.
-func (q *nodeQueue) done(name string) {
+func (q *evictionQueue) done(name string) {
 	q.order = slices.DeleteFunc(q.order, func(n queuedNode) bool { return n.name == name })
 }
 
-func (q *nodeQueue) remove(name string) bool {
+func (q *evictionQueue) remove(name string) bool {
 	if !q.known[name] {
 		return false
 	}
@@ -295,28 +295,28 @@ func (q *nodeQueue) remove(name string) bool {
 }
 
 // retryLater reschedules the node at the head of the queue for the given time.
-func (q *nodeQueue) retryLater(at sim.Time) {
+func (q *evictionQueue) retryLater(at sim.Time) {
 	q.order[0].processAt = at
 	slices.SortStableFunc(q.order, func(a, b queuedNode) int { return int(min(max(a.processAt-b.processAt, -1), 1)) })
 }
 
 // evictionLimiter is a token bucket with a burst of 1 (EvictionRateLimiterBurst).
-type limiter struct {
-	rate perMillion // tokens per 1,000,000s; 0 allows nothing
-	next sim.Time   // when the next token becomes available
+type evictionLimiter struct {
+	rate        perMillion // tokens per 1,000,000s; 0 allows nothing
+	nextTokenAt sim.Time   // when the next token becomes available
 }
 
-func newLimiter(rate perMillion) limiter { return limiter{rate: rate} }
+func newEvictionLimiter(rate perMillion) evictionLimiter { return evictionLimiter{rate: rate} }
 
-func (l *limiter) every() time.Duration {
+func (l *evictionLimiter) interval() time.Duration {
 	return time.Duration(int64(time.Second) * 1000 / int64(l.rate) * 1000)
 }
 
-func (l *limiter) tryAccept(now sim.Time) bool {
-	if l.rate <= 0 || now < l.next {
+func (l *evictionLimiter) tryAccept(now sim.Time) bool {
+	if l.rate <= 0 || now < l.nextTokenAt {
 		return false
 	}
-	l.next = now.Add(l.every())
+	l.nextTokenAt = now.Add(l.interval())
 	return true
 }
 
@@ -326,12 +326,12 @@ func (l *limiter) tryAccept(now sim.Time) bool {
 const neverQPS perMillion = 1_000_000
 
 // swap changes the limiter's rate. An empty bucket stays empty.
-func (l *limiter) swap(now sim.Time, rate perMillion) {
+func (l *evictionLimiter) swap(now sim.Time, rate perMillion) {
 	if l.rate == rate || l.rate <= 0 && rate == neverQPS {
 		return
 	}
 	empty := !l.tryAccept(now)
-	*l = limiter{rate: rate}
+	*l = evictionLimiter{rate: rate}
 	if empty && rate > 0 {
 		l.tryAccept(now)
 	}

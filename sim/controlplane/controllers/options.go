@@ -114,7 +114,7 @@ func (o *Options) flags(release *api.Release) *controlplane.Flags {
 	f.DurationVar(&o.SigningDuration, "cluster-signing-duration", o.SigningDuration, "")
 	f.IntVar(&o.SecurePort, "secure-port", o.SecurePort, "")
 	if release.HasFlag("kube-controller-manager", "port") {
-		f.IntVar(&o.InsecurePort, "port", 10252, "") // InsecureKubeControllerManagerPort in K@1.16:pkg/master/ports
+		f.IntVar(&o.InsecurePort, "port", 10252, "") // InsecureKubeControllerManagerPort in v1.16 pkg/master/ports
 	}
 	controlplane.AddLeaderElectionFlags(f, release, "kube-controller-manager", &o.LeaderElection)
 	f.Var(&o.RateLimit.QPS, "kube-api-qps", "")

@@ -27,8 +27,8 @@ func configMap(name string, uid types.UID, owners ...*corev1.ConfigMap) *corev1.
 
 // An owner was recreated with the same name while the garbage collector was not running. Dependents of the old owner
 // are deleted. Dependents of the new owner, or with an additional owner, are kept.
-func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+func TestGarbageCollectorMatchesOwnersByUID(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
 	first := configMap("owner", "1")
 	second := configMap("owner", "2")
 	other := configMap("other", "3")
@@ -37,7 +37,7 @@ func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
 		b.server.Put(cm)
 	}
 	b.start()
-	b.at(10 * time.Second)
+	b.advanceTo(10 * time.Second)
 	assert.Nil(t, b.server.Get(api.ConfigMaps, "default", "of-the-first"))
 	assert.NotNil(t, b.server.Get(api.ConfigMaps, "default", "of-the-second"))
 	shared := b.server.Get(api.ConfigMaps, "default", "of-two")
@@ -48,7 +48,7 @@ func TestGarbageIsWhoseOwnersUIDIsGoneThoughItsNameIsThere(t *testing.T) {
 
 // A controller's cache may still contain a deleted owner, so the controller checks with the API server before it adopts
 // anything (RecheckDeletionTimestamp in pkg/controller/controller_ref_manager.go).
-func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
+func TestDeletedOwnerAdoptsNothing(t *testing.T) {
 	for name, c := range map[string]struct { // any order: the cases are independent
 		now     func(rs *appsv1.ReplicaSet) // turns the cached owner into its live state
 		adopted bool
@@ -60,7 +60,7 @@ func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
 		"gone":          {func(rs *appsv1.ReplicaSet) { rs.Name = "another" }, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t, 1, "v1.36")
+			b := newFixture(t, 1, "v1.36")
 			owner := b.addReplicaSet("web", 1)
 			now := owner.DeepCopy()
 			c.now(now)
@@ -78,8 +78,8 @@ func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
 					}
 				})
 			})
-			b.at(time.Second)
-			require.True(t, claim.asked)
+			b.advanceTo(time.Second)
+			require.True(t, claim.ownerChecked)
 			assert.Equal(t, c.adopted, len(b.pod("orphan").OwnerReferences) == 1)
 		})
 	}
@@ -87,17 +87,17 @@ func TestNothingIsAdoptedForAnOwnerThatIsNotThereAnyMore(t *testing.T) {
 
 // db-0 runs on a dead node and is force-deleted and recreated elsewhere before its toleration expires. The new pod must
 // not be evicted.
-func TestAPodIsNotEvictedForItsPredecessorOfTheSameName(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+func TestEvictionTimerDoesNotApplyToRecreatedPod(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
 	b.addNodes(4)
 	b.addPod("db-0", "n1")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	b.crash("n1")
-	b.when(2*time.Minute, "the timer of db-0", func() bool { return len(b.events("EvictionScheduled")) == 1 })
+	b.runUntil(2*time.Minute, "the timer of db-0", func() bool { return len(b.events("EvictionScheduled")) == 1 })
 	b.server.Remove(b.pod("db-0"))
 	b.addPod("db-0", "n2")
-	b.at(10 * time.Minute)
+	b.advanceTo(10 * time.Minute)
 	require.NotNil(t, b.pod("db-0"))
 	assert.Nil(t, b.pod("db-0").DeletionTimestamp)
 }

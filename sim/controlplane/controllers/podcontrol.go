@@ -16,8 +16,8 @@ import (
 // podControl creates and deletes pods for a controller (pkg/controller RealPodControl).
 type podControl struct {
 	*manager
-	events *controlplane.Recorder
-	spares sim.Spares[corev1.Pod] // recycled pod objects from completed create requests
+	events   *controlplane.Recorder
+	freePods sim.FreeList[corev1.Pod] // recycled pod objects from completed create requests
 }
 
 func newPodControl(m *manager, component string) *podControl {
@@ -37,7 +37,7 @@ func (c *podControl) record(owner api.Object, kind, reason, message string, rela
 // fromTemplate builds a pod from a template, with a name generated from the owner's.
 func (c *podControl) fromTemplate(template *corev1.PodTemplateSpec, owner api.Object,
 	ref *metav1.OwnerReference) *corev1.Pod {
-	pod := c.spares.Take()
+	pod := c.freePods.Get()
 	pod.ObjectMeta = metav1.ObjectMeta{Namespace: owner.GetNamespace(), GenerateName: owner.GetName() + "-",
 		Labels: maps.Clone(template.Labels), Annotations: maps.Clone(template.Annotations),
 		Finalizers: slices.Clone(template.Finalizers)}
@@ -57,8 +57,8 @@ func (c *podControl) create(p *sim.Proc, pod *corev1.Pod, owner api.Object) erro
 		}
 		return err
 	}
-	c.spares.Give(pod)
-	c.because(created)
+	c.freePods.Put(pod)
+	c.setCause(created)
 	c.record(owner, corev1.EventTypeNormal, "SuccessfulCreate", "Created pod: "+created.Name, created)
 	return nil
 }

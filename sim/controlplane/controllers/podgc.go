@@ -25,15 +25,15 @@ const (
 // podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	quarantine map[string]sim.Time // end of the quarantine for each missing node that still has pods
-	lost       int                 // number of terminating pods that were never scheduled
+	quarantine             map[string]sim.Time // end of the quarantine for each missing node that still has pods
+	unscheduledTerminating int                 // number of terminating pods that were never scheduled
 }
 
 func newPodGC(m *manager) *podGC {
 	gcc := &podGC{manager: m, quarantine: map[string]sim.Time{}}
 	m.pods.Tally(func(pod *corev1.Pod, sign int) {
 		if isUnscheduledTerminating(pod) {
-			gcc.lost += sign
+			gcc.unscheduledTerminating += sign
 		}
 	})
 	return gcc
@@ -82,7 +82,7 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 		return boolFirst(a.Name < b.Name)
 	})
 	for i := 0; i < len(ended)-threshold; i++ {
-		gcc.because(ended[i])
+		gcc.setCause(ended[i])
 		gcc.markFailedAndDelete(p, ended[i], "",
 			"it had ended, and there were too many such pods (terminated-pod-gc-threshold)")
 	}
@@ -99,7 +99,7 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 		}
 		for _, pod := range gcc.podsByNode.Get(node.Name) {
 			if pod.DeletionTimestamp != nil {
-				gcc.because(node)
+				gcc.setCause(node)
 				gcc.markFailedAndDelete(p, pod, "", fmt.Sprintf("it was terminating on %s, which is out of service", node.Name))
 			}
 		}
@@ -111,7 +111,7 @@ func (gcc *podGC) gcTerminating(p *sim.Proc) {
 func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 	missing := gcc.podsByNode.Values(func(node string) bool { _, exists := gcc.nodes.Named("", node); return !exists })
 	if !gcc.release.PodGCQuarantine {
-		gcc.gcOrphanedAtOnce(p, missing)
+		gcc.gcOrphanedLegacy(p, missing)
 		return
 	}
 	for _, name := range missing {
@@ -136,13 +136,13 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 		for _, pod := range gcc.podsByNode.Get(name) {
 			gcc.kernel.Because(gcc.deletionOf(name, pod))
 			gcc.markFailedAndDelete(p, pod, "PodGC: node no longer exists",
-				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, seconds(podGCQuarantine)))
+				fmt.Sprintf("its node %s no longer exists, and was missing for %s", name, formatSeconds(podGCQuarantine)))
 		}
 	}
 }
 
 // gcOrphanedLegacy is gcOrphaned for releases without a quarantine. It decides based on a live list of all nodes.
-func (gcc *podGC) gcOrphanedAtOnce(p *sim.Proc, missing []string) {
+func (gcc *podGC) gcOrphanedLegacy(p *sim.Proc, missing []string) {
 	if len(missing) == 0 {
 		return // upstream lists the nodes even in this case, to no effect
 	}
@@ -164,7 +164,7 @@ func (gcc *podGC) gcOrphanedAtOnce(p *sim.Proc, missing []string) {
 // deletionOf returns the last trace event of a deleted node, which is its deletion. It falls back to the pod's last
 // write.
 func (gcc *podGC) deletionOf(node string, pod *corev1.Pod) sim.EventID {
-	trace, object := gcc.kernel.Trace(), nodeObject(node)
+	trace, object := gcc.kernel.Trace(), nodeTraceName(node)
 	for id := sim.EventID(trace.Len()); id > 0; id-- {
 		if trace.Event(id).Object == object {
 			return id
@@ -176,7 +176,7 @@ func (gcc *podGC) deletionOf(node string, pod *corev1.Pod) sim.EventID {
 // gcUnscheduledTerminating deletes terminating pods that were never scheduled, because no kubelet will finish their
 // deletion.
 func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
-	if gcc.lost == 0 {
+	if gcc.unscheduledTerminating == 0 {
 		return
 	}
 	var found []*corev1.Pod
@@ -186,7 +186,7 @@ func (gcc *podGC) gcUnscheduledTerminating(p *sim.Proc) {
 		}
 	}
 	for _, pod := range found {
-		gcc.because(pod)
+		gcc.setCause(pod)
 		gcc.markFailedAndDelete(p, pod, "", "it was terminating and had never been scheduled")
 	}
 }

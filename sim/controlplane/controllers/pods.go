@@ -27,12 +27,12 @@ func controllerUID(obj api.Object) string {
 
 // ownerOf returns the cached controller of obj if it has the given kind. It returns nil if there is none or its UID
 // does not match.
-func ownerOf[T api.Object](among *controlplane.Informer[T], kind string, obj api.Object) (none T) {
+func ownerOf[T api.Object](owners *controlplane.Informer[T], kind string, obj api.Object) (none T) {
 	ref := controllerOf(obj)
 	if ref == nil || ref.Kind != kind {
 		return none
 	}
-	if owner, ok := among.Named(obj.GetNamespace(), ref.Name); ok && owner.GetUID() == ref.UID {
+	if owner, ok := owners.Named(obj.GetNamespace(), ref.Name); ok && owner.GetUID() == ref.UID {
 		return owner
 	}
 	return none
@@ -48,7 +48,7 @@ func ownerOrOrphan[T api.Object](obj T) string {
 
 // relabeledOrReleased reports whether an orphaned pod may have become adoptable because it is new, its labels changed,
 // or it lost its controller.
-func relabelledOrReleased(old, orphan *corev1.Pod) bool {
+func relabeledOrReleased(old, orphan *corev1.Pod) bool {
 	return old == nil || controllerOf(old) != nil || !api.SameLabels(old.Labels, orphan.Labels)
 }
 

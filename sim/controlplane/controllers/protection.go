@@ -16,7 +16,7 @@ import (
 
 // checkProtection reports whether obj needs the protection finalizer added, and whether it is being deleted and still
 // has the finalizer (protectionutil.go).
-func protects(obj api.Object, finalizer string) (add, leaving bool) {
+func checkProtection(obj api.Object, finalizer string) (add, deleting bool) {
 	has, deleted := slices.Contains(obj.GetFinalizers(), finalizer), obj.GetDeletionTimestamp() != nil
 	return !has && !deleted, has && deleted
 }
@@ -67,7 +67,7 @@ func (c *claimProtection) run() {
 }
 
 func (c *claimProtection) enqueue(claim *corev1.PersistentVolumeClaim) {
-	if add, leaving := protects(claim, api.ClaimProtection); !add && !leaving {
+	if add, leaving := checkProtection(claim, api.ClaimProtection); !add && !leaving {
 		return
 	}
 	if !slices.Contains(c.waiting[claim.Namespace], claim.Name) {
@@ -102,13 +102,13 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 			continue
 		}
 		p.Because(cause)
-		add, leaving := protects(claim, api.ClaimProtection)
+		add, leaving := checkProtection(claim, api.ClaimProtection)
 		var err error
-		if leaving && !used(c.podsByNS.Get(namespace), claim) {
+		if leaving && !isClaimInUse(c.podsByNS.Get(namespace), claim) {
 			if live == nil { // list live pods, because the cache may be missing a new one
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}
-			leaving = err == nil && !used(live, claim)
+			leaving = err == nil && !isClaimInUse(live, claim)
 			if leaving {
 				err = setProtection(p, c.client, claim, api.ClaimProtection, false)
 			}
@@ -126,7 +126,7 @@ func (c *claimProtection) sync(p *sim.Proc, namespace string) error {
 // isClaimInUse reports whether any of pods uses claim. Unscheduled pods do not count, because a kubelet will not start
 // a pod whose claim is being deleted. For an ephemeral volume's claim, pods that the kubelet has shut down do not count
 // either.
-func used(pods []*corev1.Pod, claim *corev1.PersistentVolumeClaim) bool {
+func isClaimInUse(pods []*corev1.Pod, claim *corev1.PersistentVolumeClaim) bool {
 	for _, pod := range pods {
 		if pod.Spec.NodeName == "" {
 			continue
@@ -135,7 +135,7 @@ func used(pods []*corev1.Pod, claim *corev1.PersistentVolumeClaim) bool {
 		done := pod.DeletionTimestamp != nil && grace != nil && *grace == 0
 		for i := range pod.Spec.Volumes {
 			name, own := api.ClaimName(pod, &pod.Spec.Volumes[i])
-			if name == claim.Name && (!own || !done && api.OwnsClaim(pod, claim) == nil) {
+			if name == claim.Name && (!own || !done && api.CheckClaimOwner(pod, claim) == nil) {
 				return true
 			}
 		}
@@ -154,7 +154,7 @@ func newVolumeProtection(m *manager) *volumeProtection {
 	c := &volumeProtection{manager: m, volumes: informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
 	enqueue := func(v *corev1.PersistentVolume) {
-		if add, leaving := protects(v, api.VolumeProtection); add || leaving {
+		if add, leaving := checkProtection(v, api.VolumeProtection); add || leaving {
 			c.queue.Add(v.Name)
 		}
 	}
@@ -172,7 +172,7 @@ func (c *volumeProtection) sync(p *sim.Proc, name string) error {
 	if !exists {
 		return nil
 	}
-	add, leaving := protects(v, api.VolumeProtection)
+	add, leaving := checkProtection(v, api.VolumeProtection)
 	if add || leaving && v.Status.Phase != corev1.VolumeBound {
 		return setProtection(p, c.client, v, api.VolumeProtection, add)
 	}

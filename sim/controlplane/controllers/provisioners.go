@@ -27,7 +27,7 @@ var installedProvisioners = map[string]string{
 }
 
 // isProvisionerRunning reports whether the named provisioner can create volumes now.
-func (c *volumeController) provisionerRuns(name string) bool {
+func (c *volumeController) isProvisionerRunning(name string) bool {
 	image, installed := installedProvisioners[name]
 	return !installed || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {
 		return isPodReady(pod) && slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
@@ -38,7 +38,7 @@ func (c *volumeController) provisionerRuns(name string) bool {
 
 // externalProvisioningMessage returns the Event message for a claim that is waiting for a provisioner (pv_controller.go
 // provisionClaimOperationExternal, v1.27 and v1.28).
-func waitingFor(provisioner string, release *api.Release) string {
+func externalProvisioningMessage(provisioner string, release *api.Release) string {
 	if release.Minor < 28 {
 		return fmt.Sprintf("waiting for a volume to be created, either by external provisioner %q or manually "+
 			"created by system administrator", provisioner)

@@ -25,7 +25,7 @@ type replicaManager struct {
 	// resolve returns the owner that ref refers to, or false if it is of another kind or no longer exists.
 	resolve func(namespace string, ref *metav1.OwnerReference) (replicaOwner, bool)
 	// enqueueAdopters queues the owners that might adopt an orphaned pod.
-	matching func(orphan *corev1.Pod)
+	enqueueAdopters func(orphan *corev1.Pod)
 }
 
 type replicaOwner struct {
@@ -110,7 +110,7 @@ func (r *replicaManager) deletePod(pod *corev1.Pod) {
 
 func (r *replicaManager) enqueueMatching(pod *corev1.Pod) {
 	if len(pod.Labels) > 0 {
-		r.matching(pod)
+		r.enqueueAdopters(pod)
 	}
 }
 
@@ -167,12 +167,12 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	}
 	onNode := map[string]int{}
 	for _, pod := range related {
-		if isActive(pod) && r.release.Minor >= 17 { // ranking by node was added in v1.17 (K@1.16, K@1.17:pkg/controller/controller_utils.go)
+		if isActive(pod) && r.release.Minor >= 17 { // ranking by node was added in v1.17 (v1.16, v1.17 pkg/controller/controller_utils.go)
 			onNode[pod.Spec.NodeName]++
 		}
 	}
-	order := victimOrder{now: r.wallNow(), rank: onNode, logarithmic: r.release.LogarithmicScaleDown,
-		cost: r.release.PodDeletionCost}
+	order := podDeletionOrder{now: r.wallNow(), rank: onNode, logarithmic: r.release.LogarithmicScaleDown,
+		useDeletionCost: r.release.PodDeletionCost}
 	slices.SortStableFunc(active, order.compare)
 	return active[:count]
 }

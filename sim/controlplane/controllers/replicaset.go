@@ -29,8 +29,8 @@ const (
 // replicaSetController maintains the desired number of pods for each ReplicaSet.
 type replicaSetController struct {
 	*replicaManager
-	tallies map[types.UID]*podTally
-	writes  sim.Spares[appsv1.ReplicaSet] // recycled copies from completed status updates
+	tallies    map[types.UID]*podTally
+	freeCopies sim.FreeList[appsv1.ReplicaSet] // recycled copies from completed status updates
 }
 
 func newReplicaSetController(m *manager) *replicaSetController {
@@ -46,7 +46,7 @@ func newReplicaSetController(m *manager) *replicaSetController {
 		}
 		return replicaOwner{api.KeyOf(rs), rs.Spec.MinReadySeconds}, true
 	}
-	rsc.matching = func(pod *corev1.Pod) {
+	rsc.enqueueAdopters = func(pod *corev1.Pod) {
 		for i := range rsc.replicaSets.Len() {
 			rs := rsc.replicaSets.At(i)
 			if rs.Namespace == pod.Namespace && selects(rs.Spec.Selector, pod.Labels) {
@@ -94,7 +94,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 	}
 	satisfied := rsc.expectations.Satisfied(key) && rs.DeletionTimestamp == nil &&
 		!(rs.Status.Replicas > 0 && rsc.kernel.Broken("replacement"))
-	count, settled := rsc.settled(rs)
+	count, settled := rsc.talliedCount(rs)
 	var manageErr error
 	missing := int(replicasOf(rs.Spec.Replicas)) - count.active
 	switch {
@@ -116,7 +116,7 @@ func (rsc *replicaSetController) sync(p *sim.Proc, key api.Key) error {
 			manageErr = rsc.deleteReplicas(p, rsc.podsToDelete(active, rsc.relatedPods(rs), -missing), rs)
 		}
 		// Recompute availability, because it depends on the time, which has advanced.
-		count.available = availableOf(active, rs.Spec.MinReadySeconds, rsc.now())
+		count.available = countAvailable(active, rs.Spec.MinReadySeconds, rsc.now())
 	}
 	status := rsc.calculateStatus(rs, count, manageErr)
 	if err := rsc.updateStatus(p, rs, status); err != nil {
@@ -193,12 +193,12 @@ func (rsc *replicaSetController) updateStatus(p *sim.Proc, rs *appsv1.ReplicaSet
 	}
 	status.ObservedGeneration = rs.Generation
 	for try := 0; ; try++ {
-		copied := rsc.writes.Take()
+		copied := rsc.freeCopies.Get()
 		*copied = *rs // a shallow copy suffices, because only the status is written
 		copied.Status = status
 		_, err := api.UpdateStatus(p, rsc.client, copied)
 		if err == nil {
-			rsc.writes.Give(copied)
+			rsc.freeCopies.Put(copied)
 		}
 		if err == nil || try >= statusUpdateRetries {
 			return err

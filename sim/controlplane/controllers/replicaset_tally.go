@@ -17,11 +17,11 @@ type podCount struct{ active, fullyLabeled, ready, available, terminating int }
 // quadratic in the number of pods.
 type podTally struct {
 	podCount
-	rs    *appsv1.ReplicaSet // the ReplicaSet whose selector and template were used for counting
-	alien int                // active pods that no longer match the selector and must be released
+	rs         *appsv1.ReplicaSet // the ReplicaSet whose selector and template were used for counting
+	mismatched int                // active pods that no longer match the selector and must be released
 
-	labels        map[string]string // labels of the previous pod; pods from one template share them
-	matches, full bool              // whether those labels match the selector, and include all template labels
+	lastLabels                 map[string]string // labels of the previous pod; pods from one template share them
+	matches, hasTemplateLabels bool              // whether those labels match the selector, and include all template labels
 }
 
 // add adds a pod to the tally (sign +1) or subtracts it (sign -1).
@@ -29,18 +29,18 @@ func (t *podTally) add(pod *corev1.Pod, sign int) {
 	if pod.Namespace != t.rs.Namespace {
 		return
 	}
-	if t.labels == nil || !api.SameLabels(t.labels, pod.Labels) {
-		t.labels, t.matches = pod.Labels, selects(t.rs.Spec.Selector, pod.Labels)
-		t.full = api.HasLabels(pod.Labels, t.rs.Spec.Template.Labels)
+	if t.lastLabels == nil || !api.SameLabels(t.lastLabels, pod.Labels) {
+		t.lastLabels, t.matches = pod.Labels, selects(t.rs.Spec.Selector, pod.Labels)
+		t.hasTemplateLabels = api.HasLabels(pod.Labels, t.rs.Spec.Template.Labels)
 	}
 	switch active := isActive(pod); {
 	case !active && t.matches && pod.DeletionTimestamp != nil && !isTerminal(pod):
 		t.terminating += sign
 	case active && !t.matches:
-		t.alien += sign
+		t.mismatched += sign
 	case active:
 		t.active += sign
-		if t.full {
+		if t.hasTemplateLabels {
 			t.fullyLabeled += sign
 		}
 		if isPodReady(pod) {
@@ -60,7 +60,7 @@ func (rsc *replicaSetController) tallyPod(pod *corev1.Pod, sign int) {
 
 // talliedCount returns the tallied pod counts of rs and whether they can be used as is. They can if no pod must be
 // adopted or released and minReadySeconds is 0.
-func (rsc *replicaSetController) settled(rs *appsv1.ReplicaSet) (podCount, bool) {
+func (rsc *replicaSetController) talliedCount(rs *appsv1.ReplicaSet) (podCount, bool) {
 	t := rsc.tallies[rs.UID]
 	if t == nil || t.rs.Generation != rs.Generation {
 		t = &podTally{rs: rs}
@@ -73,7 +73,7 @@ func (rsc *replicaSetController) settled(rs *appsv1.ReplicaSet) (podCount, bool)
 	count.available = count.ready
 	adoptable := rs.DeletionTimestamp == nil && slices.ContainsFunc(rsc.podsByOwner.Get(orphansOf(rs.Namespace)),
 		func(pod *corev1.Pod) bool { return isActive(pod) && selects(rs.Spec.Selector, pod.Labels) })
-	foreign := t.alien > 0 && rs.DeletionTimestamp == nil
+	foreign := t.mismatched > 0 && rs.DeletionTimestamp == nil
 	return count, rs.Spec.MinReadySeconds == 0 && !adoptable && !foreign
 }
 
@@ -92,7 +92,7 @@ func countPods(rs *appsv1.ReplicaSet, active, owned []*corev1.Pod) podCount {
 }
 
 // countAvailable returns how many of pods have been ready for minReadySeconds.
-func availableOf(pods []*corev1.Pod, minReadySeconds int32, now metav1.Time) int {
+func countAvailable(pods []*corev1.Pod, minReadySeconds int32, now metav1.Time) int {
 	n := 0
 	for _, pod := range pods {
 		if isPodAvailable(pod, minReadySeconds, now) {

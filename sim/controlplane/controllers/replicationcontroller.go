@@ -34,7 +34,7 @@ func newReplicationController(m *manager) *replicationController {
 		}
 		return replicaOwner{api.KeyOf(rc), rc.Spec.MinReadySeconds}, true
 	}
-	rm.matching = func(pod *corev1.Pod) {
+	rm.enqueueAdopters = func(pod *corev1.Pod) {
 		for i := range rm.controllers.Len() {
 			if rc := rm.controllers.At(i); rc.Namespace == pod.Namespace && ownsByLabels(rc, pod) {
 				rm.queue.Add(api.KeyOf(rc))
@@ -80,7 +80,7 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 			manageErr = rm.deleteReplicas(p, rm.podsToDelete(slices.Clone(active), active, -missing), rc)
 		}
 	}
-	status := rm.status(rc, active, manageErr)
+	status := rm.calculateStatus(rc, active, manageErr)
 	if err := rm.updateStatus(p, rc, status); err != nil {
 		return err
 	}
@@ -91,13 +91,13 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 }
 
 // calculateStatus computes the ReplicationController's status from its active pods.
-func (rm *replicationController) status(rc *corev1.ReplicationController, active []*corev1.Pod,
+func (rm *replicationController) calculateStatus(rc *corev1.ReplicationController, active []*corev1.Pod,
 	manageErr error) corev1.ReplicationControllerStatus {
 	status := *rc.Status.DeepCopy()
 	status.Replicas = int32(len(active))
 	status.FullyLabeledReplicas = 0
 	status.ReadyReplicas = 0
-	status.AvailableReplicas = int32(availableOf(active, rc.Spec.MinReadySeconds, rm.now()))
+	status.AvailableReplicas = int32(countAvailable(active, rc.Spec.MinReadySeconds, rm.now()))
 	for _, pod := range active {
 		if api.HasLabels(pod.Labels, rc.Spec.Template.Labels) {
 			status.FullyLabeledReplicas++

@@ -21,31 +21,31 @@ import (
 // resourceQuotaController keeps the usage in each ResourceQuota's status up to date.
 type resourceQuotaController struct {
 	*manager
-	quotas  *controlplane.Informer[*corev1.ResourceQuota]
-	byNS    *controlplane.Index[*corev1.ResourceQuota]
-	counted map[*api.Resource]countable // informers of the resources that some quota counts
-	queue   *controlplane.WorkQueue[api.Key]
-	started sim.Time
-	resync  sim.Timer
+	quotas    *controlplane.Informer[*corev1.ResourceQuota]
+	byNS      *controlplane.Index[*corev1.ResourceQuota]
+	informers map[*api.Resource]listerInformer // informers of the resources that some quota counts
+	queue     *controlplane.WorkQueue[api.Key]
+	started   sim.Time
+	resync    sim.Timer
 }
 
 // listerInformer is an informer of any object type whose cache can be read.
-type countable interface {
-	informer
-	starter
+type listerInformer interface {
+	untypedInformer
+	startableInformer
 	EachAny(fn func(api.Object))
 	GetAny(key api.Key) (api.Object, bool)
 }
 
 func newResourceQuotaController(m *manager) *resourceQuotaController {
-	rq := &resourceQuotaController{manager: m, counted: map[*api.Resource]countable{}, started: m.kernel.Now(),
+	rq := &resourceQuotaController{manager: m, informers: map[*api.Resource]listerInformer{}, started: m.kernel.Now(),
 		quotas: informerFor[*corev1.ResourceQuota](m, api.ResourceQuotas),
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 	rq.byNS = rq.quotas.Index(func(q *corev1.ResourceQuota) string { return q.Namespace })
 	rq.quotas.Handle(controlplane.Handler[*corev1.ResourceQuota]{
 		OnAdd: func(q *corev1.ResourceQuota) {
 			rq.queue.Add(api.KeyOf(q))
-			rq.countAgain()
+			rq.scheduleResync()
 		},
 		OnUpdate: func(old, q *corev1.ResourceQuota) {
 			if !equality.Semantic.DeepEqual(old.Spec.Hard, q.Spec.Hard) {
@@ -62,7 +62,7 @@ func (rq *resourceQuotaController) run() {
 }
 
 // scheduleResync queues all quotas at the next resync period, and repeats as long as any quota exists (enqueueAll).
-func (rq *resourceQuotaController) countAgain() {
+func (rq *resourceQuotaController) scheduleResync() {
 	period := rq.options.ResourceQuotaSyncPeriod
 	if period <= 0 || rq.resync.Pending() || rq.quotas.Len() == 0 {
 		return
@@ -72,26 +72,26 @@ func (rq *resourceQuotaController) countAgain() {
 		for _, q := range rq.quotas.List() {
 			rq.queue.Add(api.KeyOf(q))
 		}
-		rq.countAgain()
+		rq.scheduleResync()
 	})
 }
 
 // informerOf returns the informer for a counted resource. On first use, it registers handlers that replenish quotas
 // when usage drops.
-func (rq *resourceQuotaController) informerOf(r *api.Resource) countable {
-	if inf, known := rq.counted[r]; known {
+func (rq *resourceQuotaController) informerOf(r *api.Resource) listerInformer {
+	if inf, known := rq.informers[r]; known {
 		return inf
 	}
-	inf, shared := rq.shared.byType[r].(countable)
+	inf, shared := rq.shared.byType[r].(listerInformer)
 	if !shared {
 		inf = informerFor[api.Object](rq.manager, r)
 		inf.Start()
 	}
-	rq.counted[r] = inf
+	rq.informers[r] = inf
 	inf.HandleAny(controlplane.Handler[api.Object]{
 		OnAdd: func(api.Object) {},
 		OnUpdate: func(old, obj api.Object) {
-			if frees(old, obj, rq.now().Time) {
+			if mayReduceUsage(old, obj, rq.now().Time) {
 				rq.replenish(r, obj.GetNamespace())
 			}
 		},
@@ -102,10 +102,10 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) countable {
 
 // mayReduceUsage reports whether an update may reduce an object's quota usage (resource_quota_monitor.go,
 // DefaultUpdateFilter).
-func frees(old, obj api.Object, now time.Time) bool {
+func mayReduceUsage(old, obj api.Object, now time.Time) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		return quota.Charged(old.(*corev1.Pod), now) && !quota.Charged(o, now)
+		return quota.IsCharged(old.(*corev1.Pod), now) && !quota.IsCharged(o, now)
 	case *corev1.Service:
 		return old.(*corev1.Service).Spec.Type != o.Spec.Type
 	case *corev1.PersistentVolumeClaim:
@@ -147,7 +147,7 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 		if len(names) > 0 {
 			inf := rq.informerOf(r)
 			controlplane.WaitForSync(p, inf)
-			rq.count(q, r, inf, names, used)
+			rq.sumUsage(q, r, inf, names, used)
 		}
 	}
 	p.Because(cause)
@@ -164,7 +164,7 @@ func (rq *resourceQuotaController) sync(p *sim.Proc, key api.Key) error {
 }
 
 // sumUsage stores in used how much of quota q the objects of resource r consume.
-func (rq *resourceQuotaController) count(q *corev1.ResourceQuota, r *api.Resource, inf countable,
+func (rq *resourceQuotaController) sumUsage(q *corev1.ResourceQuota, r *api.Resource, inf listerInformer,
 	names []corev1.ResourceName, used corev1.ResourceList) {
 	for _, name := range names {
 		used[name] = resource.Quantity{Format: resource.DecimalSI}

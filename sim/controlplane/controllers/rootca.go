@@ -20,25 +20,25 @@ const (
 	// rootCAFile is the path that kubeadm passes as --root-ca-file.
 	rootCAFile = "/etc/kubernetes/pki/ca.crt"
 	// rootCAMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
-	rootCAFrom = 20
+	rootCAMinor = 20
 )
 
 // rootCAPublisher creates the kube-root-ca.crt ConfigMap in every namespace.
 type rootCAPublisher struct {
 	*manager
 	namespaces *controlplane.Informer[*corev1.Namespace]
-	maps       *controlplane.Informer[*corev1.ConfigMap]
+	configMaps *controlplane.Informer[*corev1.ConfigMap]
 	queue      *controlplane.WorkQueue[string]
 }
 
 func newRootCAPublisher(m *manager) *rootCAPublisher {
 	c := &rootCAPublisher{manager: m, namespaces: informerFor[*corev1.Namespace](m, api.Namespaces),
-		maps:  informerFor[*corev1.ConfigMap](m, api.ConfigMaps),
-		queue: controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
+		configMaps: informerFor[*corev1.ConfigMap](m, api.ConfigMaps),
+		queue:      controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
 	c.namespaces.Handle(controlplane.Handler[*corev1.Namespace]{
 		OnAdd: func(ns *corev1.Namespace) { c.queue.Add(ns.Name) },
 	})
-	c.maps.Handle(controlplane.Handler[*corev1.ConfigMap]{
+	c.configMaps.Handle(controlplane.Handler[*corev1.ConfigMap]{
 		OnDelete: func(cm *corev1.ConfigMap, _ bool) {
 			if cm.Name == rootCAName {
 				c.queue.Add(cm.Namespace)
@@ -51,12 +51,12 @@ func newRootCAPublisher(m *manager) *rootCAPublisher {
 func (c *rootCAPublisher) run() {
 	c.whenSynced("root-ca-certificate-publisher", func(*sim.Proc) {
 		c.queue.RunRetrying("root-ca-certificate-publisher", 1, 0, c.sync)
-	}, c.namespaces, c.maps)
+	}, c.namespaces, c.configMaps)
 }
 
 func (c *rootCAPublisher) sync(p *sim.Proc, namespace string) error {
 	ns, ok := c.namespaces.Named("", namespace)
-	if _, has := c.maps.Named(namespace, rootCAName); !ok || has || ns.DeletionTimestamp != nil {
+	if _, has := c.configMaps.Named(namespace, rootCAName); !ok || has || ns.DeletionTimestamp != nil {
 		return nil
 	}
 	certificate, err := c.process.ReadFile(rootCAFile)

@@ -21,17 +21,17 @@ import (
 // servicePods maps pod changes to the Services that select them. The Endpoints and EndpointSlice controllers share it.
 type servicePods struct {
 	*manager
-	services *controlplane.Informer[*corev1.Service]
-	byNS     *controlplane.Index[*corev1.Service]
-	podsByNS *controlplane.Index[*corev1.Pod]
-	queues   []*serviceQueue
+	services     *controlplane.Informer[*corev1.Service]
+	servicesByNS *controlplane.Index[*corev1.Service]
+	podsByNS     *controlplane.Index[*corev1.Pod]
+	queues       []*serviceQueue
 }
 
 // serviceQueue holds the Services that one controller has yet to sync, and the pod changes since each one's last sync.
 type serviceQueue struct {
 	*controlplane.WorkQueue[api.Key]
-	batch  time.Duration // how long pod changes are batched before a sync
-	states map[api.Key]*serviceState
+	batchPeriod time.Duration // how long pod changes are batched before a sync
+	states      map[api.Key]*serviceState
 }
 
 // serviceState tracks what has changed for a Service since its last sync.
@@ -42,7 +42,7 @@ type serviceState struct {
 
 func newServicePods(m *manager) *servicePods {
 	sp := &servicePods{manager: m, services: informerFor[*corev1.Service](m, api.Services)}
-	sp.byNS = sp.services.Index(func(s *corev1.Service) string {
+	sp.servicesByNS = sp.services.Index(func(s *corev1.Service) string {
 		if len(s.Spec.Selector) == 0 {
 			return ""
 		}
@@ -59,8 +59,8 @@ func newServicePods(m *manager) *servicePods {
 
 // newQueue returns a queue for one controller. A Service is added to it whenever the Service or one of its pods
 // changes.
-func (sp *servicePods) queue(limits controlplane.RateLimits, batch time.Duration) *serviceQueue {
-	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batch: batch,
+func (sp *servicePods) newQueue(limits controlplane.RateLimits, batch time.Duration) *serviceQueue {
+	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batchPeriod: batch,
 		states: map[api.Key]*serviceState{}}
 	sp.queues = append(sp.queues, q)
 	sp.services.Handle(controlplane.Handler[*corev1.Service]{
@@ -80,13 +80,13 @@ func endpointChanged(old, pod *corev1.Pod) bool {
 // podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
 func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
 	changed := endpointChanged(old, pod)
-	before := readySince(old)
-	after := readySince(pod)
+	before := readyTransitionTime(old)
+	after := readyTransitionTime(pod)
 	if !changed && before.Equal(after) && api.SameLabels(old.Labels, pod.Labels) {
 		return
 	}
 	name, namespace := cmp.Or(pod, old).Name, cmp.Or(pod, old).Namespace
-	for _, service := range sp.byNS.Get(namespace) {
+	for _, service := range sp.servicesByNS.Get(namespace) {
 		was, is := selectsPod(service, old), selectsPod(service, pod)
 		if !was && !is {
 			continue
@@ -99,14 +99,14 @@ func (sp *servicePods) podChanged(old, pod *corev1.Pod) {
 				}
 			}
 			if changed || was != is {
-				q.AddAfter(key, q.batch)
+				q.AddAfter(key, q.batchPeriod)
 			}
 		}
 	}
 }
 
 // readyTransitionTime returns the last transition time of the pod's Ready condition, or the zero time if it has none.
-func readySince(pod *corev1.Pod) time.Time {
+func readyTransitionTime(pod *corev1.Pod) time.Time {
 	if pod != nil {
 		if c := podCondition(pod, corev1.PodReady); c != nil {
 			return c.LastTransitionTime.Time
@@ -122,7 +122,7 @@ func selectsPod(service *corev1.Service, pod *corev1.Pod) bool {
 // takeChanges returns the pods that a sync of service must examine, and starts collecting changes for the next sync.
 // trigger is the time for the last-change-trigger-time annotation: the earliest unsynced readiness change, zero if
 // there is none, or the creation time of a Service that was never synced.
-func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endpointslice.Pods, trigger time.Time) {
+func (sp *servicePods) takeChanges(q *serviceQueue, service *corev1.Service) (pods endpointslice.Pods, trigger time.Time) {
 	key := api.KeyOf(service)
 	state := q.states[key]
 	if state == nil {
@@ -137,7 +137,7 @@ func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endp
 			continue
 		}
 		pods.List = append(pods.List, pod)
-		if at := readySince(pod); at.After(before) && (trigger.IsZero() || at.Before(trigger)) {
+		if at := readyTransitionTime(pod); at.After(before) && (trigger.IsZero() || at.Before(trigger)) {
 			trigger = at
 		}
 	}
@@ -151,7 +151,7 @@ func (sp *servicePods) take(q *serviceQueue, service *corev1.Service) (pods endp
 }
 
 // markSynced records that the endpoints of service reflect the pods returned by the last takeChanges.
-func (q *serviceQueue) done(service *corev1.Service) {
+func (q *serviceQueue) markSynced(service *corev1.Service) {
 	if state := q.states[api.KeyOf(service)]; state != nil {
 		state.synced = service
 	}
@@ -181,7 +181,7 @@ func annotateTrigger(annotations map[string]string, at time.Time) {
 }
 
 // cloneStringMap returns a modifiable copy of a label or annotation map. The result is never nil.
-func ownAnnotations(annotations map[string]string) map[string]string {
+func cloneStringMap(annotations map[string]string) map[string]string {
 	if copied := maps.Clone(annotations); copied != nil {
 		return copied
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // simpleController is a controller with one queue and one worker. It shares the garbage collector's informers.
-type simple struct {
+type simpleController struct {
 	*manager
 	name      string
 	sync      func(*sim.Proc, api.Key) error
@@ -15,13 +15,13 @@ type simple struct {
 	informers []controlplane.Syncer
 }
 
-func newSimple(m *manager, name string) *simple {
-	return &simple{manager: m, name: name,
+func newSimpleController(m *manager, name string) *simpleController {
+	return &simpleController{manager: m, name: name,
 		queue: controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits())}
 }
 
 // watch calls changed for each object of resource r that is added, updated or deleted, and returns the informer.
-func (c *simple) watch(r *api.Resource, changed func(api.Object)) countable {
+func (c *simpleController) watch(r *api.Resource, changed func(api.Object)) listerInformer {
 	inf := c.anyInformer(r)
 	inf.HandleAny(controlplane.Handler[api.Object]{OnAdd: changed, OnUpdate: func(_, obj api.Object) { changed(obj) },
 		OnDelete: func(last api.Object, _ bool) { changed(last) }})
@@ -29,20 +29,20 @@ func (c *simple) watch(r *api.Resource, changed func(api.Object)) countable {
 	return inf
 }
 
-func (c *simple) run() {
+func (c *simpleController) run() {
 	c.whenSynced(c.name, func(*sim.Proc) { c.queue.RunRetrying(c.name, 1, 0, c.sync) }, c.informers...)
 }
 
 // anyInformer returns the shared informer for resource r, regardless of its object type.
-func (m *manager) anyInformer(r *api.Resource) countable {
-	if inf, ok := m.shared.byType[r].(countable); ok {
+func (m *manager) anyInformer(r *api.Resource) listerInformer {
+	if inf, ok := m.shared.byType[r].(listerInformer); ok {
 		return inf
 	}
 	return informerFor[api.Object](m, r)
 }
 
 // getCached returns the named object from an untyped informer's cache as a T, or nil if it is not there.
-func cached[T api.Object](inf countable, namespace, name string) T {
+func getCached[T api.Object](inf listerInformer, namespace, name string) T {
 	obj, _ := inf.GetAny(api.Key{Namespace: namespace, Name: name})
 	typed, _ := obj.(T)
 	return typed

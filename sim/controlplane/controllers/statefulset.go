@@ -73,7 +73,7 @@ func (ssc *statefulSetController) podChanged(old, pod *corev1.Pod) {
 		}
 		return
 	}
-	if old != pod && relabelledOrReleased(old, pod) {
+	if old != pod && relabeledOrReleased(old, pod) {
 		for i := range ssc.sets.Len() { // queue every StatefulSet that might adopt the orphan
 			if set := ssc.sets.At(i); set.Namespace == pod.Namespace && selects(set.Spec.Selector, pod.Labels) {
 				ssc.queue.Add(api.KeyOf(set))
@@ -91,8 +91,8 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	s := &statefulSync{statefulSetController: ssc, set: set, update: update, current: current}
-	s.all, err = ssc.claimPods(p, set, func(pod *corev1.Pod) bool {
+	s := &statefulSetSync{statefulSetController: ssc, set: set, update: update, current: current}
+	s.pods, err = ssc.claimPods(p, set, func(pod *corev1.Pod) bool {
 		name, _ := splitOrdinal(pod.Name)
 		return selects(set.Spec.Selector, pod.Labels) && name == set.Name
 	})
@@ -103,7 +103,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	inUse := func(r *appsv1.ControllerRevision) bool {
-		return r.Name == update.Name || r.Name == current.Name || slices.ContainsFunc(s.all,
+		return r.Name == update.Name || r.Name == current.Name || slices.ContainsFunc(s.pods,
 			func(pod *corev1.Pod) bool { return pod.Labels[appsv1.StatefulSetRevisionLabel] == r.Name })
 	}
 	old := slices.DeleteFunc(all, inUse)
@@ -111,7 +111,7 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	awaited := s.ready
-	if !ssc.release.StatefulSetHealthyIsAged { // older releases compare with spec.replicas, so a condemned pod causes no requeue
+	if !ssc.release.StatefulSetHealthUsesMinReady { // older releases compare with spec.replicas, so a condemned pod causes no requeue
 		awaited = replicasOf(set.Spec.Replicas)
 	}
 	if set.Spec.MinReadySeconds > 0 && awaited != s.available {
@@ -121,24 +121,24 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 }
 
 // statefulSetSync holds the state of one sync of a StatefulSet.
-type statefulSync struct {
+type statefulSetSync struct {
 	*statefulSetController
 	set              *appsv1.StatefulSet
 	current, update  *appsv1.ControllerRevision
 	replicas         []*corev1.Pod // pods indexed by ordinal minus the start ordinal; nil where a pod is missing
 	condemned        []*corev1.Pod // pods outside the desired ordinal range, highest ordinal first
-	all              []*corev1.Pod
+	pods             []*corev1.Pod
 	updating         int32 // number of pods deleted for the rolling update
 	ready, available int32
 }
 
 // run takes the next steps toward the StatefulSet's desired state and writes its status.
-func (s *statefulSync) run(p *sim.Proc) error {
+func (s *statefulSetSync) run(p *sim.Proc) error {
 	s.sortPods()
 	if s.set.DeletionTimestamp != nil {
-		return s.updateStatus(p, s.all)
+		return s.updateStatus(p, s.pods)
 	}
-	err := s.advance(p)
+	err := s.reconcilePods(p)
 	statusErr := s.updateStatus(p, append(s.replicas, s.condemned...))
 	if err != nil {
 		return err
@@ -147,12 +147,12 @@ func (s *statefulSync) run(p *sim.Proc) error {
 }
 
 // sortPods splits the pods into replicas, whose ordinals are in the desired range, and condemned pods.
-func (s *statefulSync) sortPods() {
+func (s *statefulSetSync) sortPods() {
 	// Cap the count, because an object restored from an etcd snapshot has not been validated.
 	s.replicas = make([]*corev1.Pod, min(replicasOf(s.set.Spec.Replicas), validation.MaxPods))
-	for _, pod := range s.all {
+	for _, pod := range s.pods {
 		_, n := splitOrdinal(pod.Name)
-		switch i := n - s.start(); {
+		switch i := n - s.startOrdinal(); {
 		case i >= 0 && i < len(s.replicas):
 			s.replicas[i] = pod
 		case n >= 0:
@@ -167,7 +167,7 @@ func (s *statefulSync) sortPods() {
 }
 
 // startOrdinal returns the ordinal of the first replica.
-func (s *statefulSync) start() int {
+func (s *statefulSetSync) startOrdinal() int {
 	if s.set.Spec.Ordinals == nil || !s.release.StatefulSetStartOrdinal {
 		return 0
 	}
@@ -175,7 +175,7 @@ func (s *statefulSync) start() int {
 }
 
 // updateStatus computes the StatefulSet's status from pods and writes it if it has changed. It skips nil pods.
-func (s *statefulSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
+func (s *statefulSetSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 	status := appsv1.StatefulSetStatus{ObservedGeneration: s.set.Generation, CurrentRevision: s.current.Name,
 		UpdateRevision: s.update.Name, CollisionCount: new(int32), Conditions: s.set.Status.Conditions}
 	if s.set.Status.CollisionCount != nil {
@@ -218,7 +218,7 @@ func (s *statefulSync) updateStatus(p *sim.Proc, pods []*corev1.Pod) error {
 }
 
 // completeUpdate makes the update revision the current one once all replicas are updated and ready.
-func (s *statefulSync) completeUpdate(status *appsv1.StatefulSetStatus) {
+func (s *statefulSetSync) completeUpdate(status *appsv1.StatefulSetStatus) {
 	wanted := replicasOf(s.set.Spec.Replicas)
 	if !s.release.StatefulSetReplacesSucceeded { // both behaviors changed in kubernetes PR 121389 (stateful_set_utils.go)
 		wanted = status.Replicas

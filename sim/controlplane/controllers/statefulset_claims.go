@@ -19,16 +19,16 @@ import (
 // deletes them.
 
 // statefulClaimName returns the name of the claim that a volume claim template produces for the named pod.
-func claimOf(template *corev1.PersistentVolumeClaim, pod string) string {
+func statefulClaimName(template *corev1.PersistentVolumeClaim, pod string) string {
 	return template.Name + "-" + pod
 }
 
 // createClaims creates the pod's missing claims.
-func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
+func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 	cause := s.kernel.Cause()
 	for i := range s.set.Spec.VolumeClaimTemplates {
 		template := &s.set.Spec.VolumeClaimTemplates[i]
-		name := claimOf(template, pod.Name)
+		name := statefulClaimName(template, pod.Name)
 		claim, exists := s.claims.Named(s.set.Namespace, name)
 		if exists {
 			if claim.DeletionTimestamp != nil {
@@ -38,7 +38,7 @@ func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 		}
 		made := template.DeepCopy()
 		made.ObjectMeta = metav1.ObjectMeta{Namespace: s.set.Namespace, Name: name, Annotations: made.Annotations,
-			Labels: ownAnnotations(made.Labels), OwnerReferences: s.claimOwners(pod)}
+			Labels: cloneStringMap(made.Labels), OwnerReferences: s.claimOwners(pod)}
 		if s.set.Spec.Selector != nil {
 			for key, value := range s.set.Spec.Selector.MatchLabels { // any order: entries are copied into another map
 				made.Labels[key] = value
@@ -58,13 +58,13 @@ func (s *statefulSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 }
 
 // claimOwners returns the owner references that the pod's claims should have (updateClaimOwnerRefForSetAndPod).
-func (s *statefulSync) claimOwners(pod *corev1.Pod) []metav1.OwnerReference {
+func (s *statefulSetSync) claimOwners(pod *corev1.Pod) []metav1.OwnerReference {
 	policy := s.set.Spec.PersistentVolumeClaimRetentionPolicy
 	if policy == nil || !s.release.StatefulSetPVCPolicy {
 		return nil
 	}
 	_, n := splitOrdinal(pod.Name)
-	surplus := n < s.start() || n >= s.start()+int(replicasOf(s.set.Spec.Replicas))
+	surplus := n < s.startOrdinal() || n >= s.startOrdinal()+int(replicasOf(s.set.Spec.Replicas))
 	switch {
 	case surplus && policy.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType:
 		kind := schema.GroupVersionKind{Version: "v1", Kind: "Pod"}
@@ -76,13 +76,13 @@ func (s *statefulSync) claimOwners(pod *corev1.Pod) []metav1.OwnerReference {
 }
 
 // updateClaimOwners updates the owner references of the pod's claims to match the retention policy.
-func (s *statefulSync) ownClaims(p *sim.Proc, pod *corev1.Pod) error {
+func (s *statefulSetSync) updateClaimOwners(p *sim.Proc, pod *corev1.Pod) error {
 	if s.set.Spec.PersistentVolumeClaimRetentionPolicy == nil || !s.release.StatefulSetPVCPolicy {
 		return nil
 	}
 	owners := s.claimOwners(pod)
 	for i := range s.set.Spec.VolumeClaimTemplates {
-		claim, exists := s.claims.Named(s.set.Namespace, claimOf(&s.set.Spec.VolumeClaimTemplates[i], pod.Name))
+		claim, exists := s.claims.Named(s.set.Namespace, statefulClaimName(&s.set.Spec.VolumeClaimTemplates[i], pod.Name))
 		if !exists || slices.EqualFunc(claim.OwnerReferences, owners, func(a, b metav1.OwnerReference) bool {
 			return a.UID == b.UID
 		}) {

@@ -36,14 +36,14 @@ func isRunningAndReady(pod *corev1.Pod) bool {
 }
 
 // isUnavailable reports whether a replica is missing, terminating or not available.
-func (s *statefulSync) isUnavailable(pod *corev1.Pod) bool {
+func (s *statefulSetSync) isUnavailable(pod *corev1.Pod) bool {
 	return pod == nil || pod.DeletionTimestamp != nil || !isPodAvailable(pod, s.set.Spec.MinReadySeconds, s.now())
 }
 
 // isUnhealthy reports whether a replica is missing, terminating or not available. Before v1.34, being ready was enough
 // to count as healthy.
-func (s *statefulSync) isUnhealthy(pod *corev1.Pod) bool {
-	if s.release.StatefulSetHealthyIsAged {
+func (s *statefulSetSync) isUnhealthy(pod *corev1.Pod) bool {
+	if s.release.StatefulSetHealthUsesMinReady {
 		return s.isUnavailable(pod)
 	}
 	return pod == nil || pod.DeletionTimestamp != nil || !isRunningAndReady(pod)
@@ -51,7 +51,7 @@ func (s *statefulSync) isUnhealthy(pod *corev1.Pod) bool {
 
 // reconcilePods creates, deletes and updates pods. It processes one ordinal at a time and stops at the first that it
 // must wait for, unless the pod management policy is Parallel.
-func (s *statefulSync) advance(p *sim.Proc) error {
+func (s *statefulSetSync) reconcilePods(p *sim.Proc) error {
 	monotonic := s.set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
 	firstUnavailable := s.firstUnavailable()
 	wait, err := s.forAll(p, len(s.replicas), monotonic, func(p *sim.Proc, i int) (bool, error) {
@@ -71,7 +71,7 @@ func (s *statefulSync) advance(p *sim.Proc) error {
 
 // forAll calls fn for each index from 0 to n-1. If monotonic is true, it goes in order and stops when fn asks to wait.
 // Otherwise it uses slow-start batches.
-func (s *statefulSync) forAll(p *sim.Proc, n int, monotonic bool,
+func (s *statefulSetSync) forAll(p *sim.Proc, n int, monotonic bool,
 	fn func(p *sim.Proc, i int) (wait bool, err error)) (bool, error) {
 	if monotonic || !s.release.StatefulSetParallelBatches {
 		for i := range n {
@@ -91,7 +91,7 @@ func (s *statefulSync) forAll(p *sim.Proc, n int, monotonic bool,
 }
 
 // firstUnavailable returns the unhealthy pod with the lowest ordinal, or nil.
-func (s *statefulSync) firstUnavailable() *corev1.Pod {
+func (s *statefulSetSync) firstUnavailable() *corev1.Pod {
 	for _, pod := range s.replicas {
 		if s.isUnhealthy(pod) {
 			return pod
@@ -106,7 +106,7 @@ func (s *statefulSync) firstUnavailable() *corev1.Pod {
 }
 
 // processReplica reconciles the pod of one ordinal. wait reports that ordered processing must stop here.
-func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait bool, err error) {
+func (s *statefulSetSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait bool, err error) {
 	pod := s.replicas[i]
 	if pod != nil && (pod.Status.Phase == corev1.PodFailed ||
 		pod.Status.Phase == corev1.PodSucceeded && s.release.StatefulSetReplacesSucceeded) {
@@ -116,18 +116,18 @@ func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait 
 		pod = nil
 	}
 	if pod != nil {
-		if pod.Status.Phase == corev1.PodPending && s.release.StatefulSetRemakesClaims {
+		if pod.Status.Phase == corev1.PodPending && s.release.StatefulSetRecreatesClaims {
 			if err := s.createClaims(p, pod); err != nil {
 				return true, err
 			}
 		}
-		if err := s.ownClaims(p, pod); err != nil {
+		if err := s.updateClaimOwners(p, pod); err != nil {
 			return true, err
 		}
 	}
 	switch {
 	case pod == nil:
-		created, err := s.create(p, i+s.start())
+		created, err := s.createPod(p, i+s.startOrdinal())
 		if err != nil {
 			return true, err
 		}
@@ -137,7 +137,7 @@ func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait 
 		return true, nil
 	case pod.Labels[appsv1.StatefulSetPodNameLabel] != pod.Name:
 		copied := pod.DeepCopy()
-		s.identify(copied)
+		s.setIdentityLabels(copied)
 		_, err := api.UpdateObject(p, s.client, copied)
 		return err != nil, err
 	}
@@ -146,10 +146,10 @@ func (s *statefulSync) processReplica(p *sim.Proc, i int, monotonic bool) (wait 
 
 // recreate deletes a terminated pod. wait reports that its replacement must wait until the object is gone; old releases
 // create the replacement immediately.
-func (s *statefulSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err error) {
-	if s.release.StatefulSetAwaitsEnded {
+func (s *statefulSetSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err error) {
+	if s.release.StatefulSetAwaitsDeletion {
 		if pod.DeletionTimestamp == nil {
-			err = s.delete(p, pod)
+			err = s.deletePod(p, pod)
 		}
 		return true, err
 	}
@@ -163,12 +163,12 @@ func (s *statefulSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err er
 	}
 	s.control.record(s.set, kind, reason, fmt.Sprintf("StatefulSet %s/%s is recreating %s Pod %s", s.set.Namespace,
 		s.set.Name, ended, pod.Name), pod)
-	return false, s.delete(p, pod)
+	return false, s.deletePod(p, pod)
 }
 
-func (s *statefulSync) processCondemned(p *sim.Proc, pod, firstUnavailable *corev1.Pod,
+func (s *statefulSetSync) processCondemned(p *sim.Proc, pod, firstUnavailable *corev1.Pod,
 	monotonic bool) (wait bool, err error) {
-	if err := s.ownClaims(p, pod); err != nil {
+	if err := s.updateClaimOwners(p, pod); err != nil {
 		return true, err
 	}
 	switch {
@@ -177,19 +177,19 @@ func (s *statefulSync) processCondemned(p *sim.Proc, pod, firstUnavailable *core
 	case monotonic && s.isUnavailable(pod) && pod != firstUnavailable:
 		return true, nil // do not scale down while a pod with a lower ordinal is unhealthy
 	}
-	return true, s.delete(p, pod)
+	return true, s.deletePod(p, pod)
 }
 
 // createPod creates the pod with ordinal n. It uses the current revision below the partition, and the update revision
 // otherwise.
-func (s *statefulSync) create(p *sim.Proc, n int) (*corev1.Pod, error) {
+func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	revision := s.update
 	if rolling := s.set.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
-		if rolling.Partition != nil && n < s.start()+int(*rolling.Partition) {
+		if rolling.Partition != nil && n < s.startOrdinal()+int(*rolling.Partition) {
 			revision = s.current
 		}
 	} else if s.set.Spec.UpdateStrategy.Type == appsv1.RollingUpdateStatefulSetStrategyType &&
-		n < s.start()+int(s.set.Status.CurrentReplicas) {
+		n < s.startOrdinal()+int(s.set.Status.CurrentReplicas) {
 		revision = s.current
 	}
 	template := &s.set.Spec.Template
@@ -201,7 +201,7 @@ func (s *statefulSync) create(p *sim.Proc, n int) (*corev1.Pod, error) {
 	}
 	pod := s.control.fromTemplate(template, s.set, ownerReference(s.set))
 	pod.Name = fmt.Sprintf("%s-%d", s.set.Name, n)
-	s.identify(pod)
+	s.setIdentityLabels(pod)
 	pod.Labels[appsv1.StatefulSetRevisionLabel] = revision.Name
 	pod.Spec.Hostname, pod.Spec.Subdomain = pod.Name, s.set.Spec.ServiceName
 	for _, claim := range s.set.Spec.VolumeClaimTemplates {
@@ -223,14 +223,14 @@ func (s *statefulSync) create(p *sim.Proc, n int) (*corev1.Pod, error) {
 		}
 		return nil, err
 	}
-	s.because(created)
+	s.setCause(created)
 	s.control.record(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
 		"Create Pod %s in StatefulSet %s successful", name, s.set.Name), created)
 	return created, nil
 }
 
 // setIdentityLabels labels a pod with its name and ordinal.
-func (s *statefulSync) identify(pod *corev1.Pod) {
+func (s *statefulSetSync) setIdentityLabels(pod *corev1.Pod) {
 	if pod.Labels == nil {
 		pod.Labels = map[string]string{}
 	}
@@ -241,7 +241,7 @@ func (s *statefulSync) identify(pod *corev1.Pod) {
 }
 
 // deletePod deletes a pod of the StatefulSet and records an Event.
-func (s *statefulSync) delete(p *sim.Proc, pod *corev1.Pod) error {
+func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 	err := api.DeleteObject[*corev1.Pod](p, s.client, api.KeyOf(pod), api.DeleteOptions{})
 	if err != nil {
 		if api.IsNotFound(err) {
@@ -258,7 +258,7 @@ func (s *statefulSync) delete(p *sim.Proc, pod *corev1.Pod) error {
 
 // rollingUpdate deletes outdated pods from the highest ordinal down to the partition. It deletes one pod once all
 // higher ones are available, or as many as maxUnavailable allows.
-func (s *statefulSync) rollingUpdate(p *sim.Proc) error {
+func (s *statefulSetSync) rollingUpdate(p *sim.Proc) error {
 	partition, room := 0, 1
 	rolling := s.set.Spec.UpdateStrategy.RollingUpdate
 	if rolling != nil && rolling.Partition != nil {
@@ -266,7 +266,7 @@ func (s *statefulSync) rollingUpdate(p *sim.Proc) error {
 	}
 	if s.release.StatefulSetMaxUnavailable {
 		if rolling != nil && rolling.MaxUnavailable != nil {
-			room = max(int(scaled(rolling.MaxUnavailable, int32(len(s.replicas)), false)), 1)
+			room = max(int(scaledValue(rolling.MaxUnavailable, int32(len(s.replicas)), false)), 1)
 		}
 		for _, pod := range s.replicas {
 			if s.isUnavailable(pod) {
@@ -277,7 +277,7 @@ func (s *statefulSync) rollingUpdate(p *sim.Proc) error {
 	for n := len(s.replicas) - 1; n >= partition && room > 0; n-- {
 		pod := s.replicas[n]
 		if pod != nil && pod.Labels[appsv1.StatefulSetRevisionLabel] != s.update.Name && pod.DeletionTimestamp == nil {
-			if err := s.delete(p, pod); err != nil {
+			if err := s.deletePod(p, pod); err != nil {
 				return err
 			}
 			s.updating++

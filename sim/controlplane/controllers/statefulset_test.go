@@ -15,8 +15,8 @@ import (
 
 // newStatefulSetFixture starts the controllers with a three-replica StatefulSet named db. Its pods become ready only
 // through setReady.
-func newSet(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *bench {
-	b := newBench(t, 1, "v1.36")
+func newStatefulSetFixture(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *fixture {
+	b := newFixture(t, 1, "v1.36")
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
 		Spec: appsv1.StatefulSetSpec{Replicas: &replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -26,33 +26,33 @@ func newSet(t *testing.T, edit func(*appsv1.StatefulSetSpec)) *bench {
 	edit(&set.Spec)
 	b.server.Put(set)
 	b.start()
-	b.later()
+	b.settle()
 	return b
 }
 
-func (b *bench) later() { b.at(b.kernel.Now().Duration() + 5*time.Second) }
+func (b *fixture) settle() { b.advanceTo(b.kernel.Now().Duration() + 5*time.Second) }
 
 // setReady sets the Ready condition of the named pods and lets the controllers react.
-func (b *bench) turn(status corev1.ConditionStatus, names ...string) {
+func (b *fixture) setReady(status corev1.ConditionStatus, names ...string) {
 	for _, name := range names {
 		pod := b.pod(name).DeepCopy()
 		pod.Status.Phase = corev1.PodRunning
 		setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: status})
 		b.server.Put(pod)
 	}
-	b.later()
+	b.settle()
 }
 
-func (b *bench) changeSet(edit func(*appsv1.StatefulSetSpec)) {
+func (b *fixture) updateStatefulSet(edit func(*appsv1.StatefulSetSpec)) {
 	set := b.server.Get(api.StatefulSets, "default", "db").(*appsv1.StatefulSet).DeepCopy()
 	edit(&set.Spec)
 	set.Generation++
 	b.server.Put(set)
-	b.later()
+	b.settle()
 }
 
 // podImages returns a space-separated list of "pod=image" for all pods.
-func (b *bench) images() string {
+func (b *fixture) podImages() string {
 	var all []string
 	for _, pod := range b.pods() {
 		all = append(all, pod.Name+"="+pod.Spec.Containers[0].Image)
@@ -62,30 +62,30 @@ func (b *bench) images() string {
 
 // By default, each pod is created only when all pods before it are ready, so that, for example, a database's second
 // replica can find the first.
-func TestStatefulSetMakesItsPodsInOrderUnlessItIsParallel(t *testing.T) {
-	b := newSet(t, func(*appsv1.StatefulSetSpec) {})
+func TestStatefulSetCreatesPodsInOrderUnlessParallel(t *testing.T) {
+	b := newStatefulSetFixture(t, func(*appsv1.StatefulSetSpec) {})
 	require.Equal(t, "db-0", podNames(b.pods()))
-	b.turn(corev1.ConditionTrue, "db-0")
+	b.setReady(corev1.ConditionTrue, "db-0")
 	require.Equal(t, "db-0 db-1", podNames(b.pods()))
-	b.turn(corev1.ConditionFalse, "db-0")
-	b.turn(corev1.ConditionTrue, "db-1")
+	b.setReady(corev1.ConditionFalse, "db-0")
+	b.setReady(corev1.ConditionTrue, "db-1")
 	require.Equal(t, "db-0 db-1", podNames(b.pods()), "db-0 is not ready any more")
-	b.turn(corev1.ConditionTrue, "db-0")
+	b.setReady(corev1.ConditionTrue, "db-0")
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()))
 
-	b = newSet(t, func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.ParallelPodManagement })
+	b = newStatefulSetFixture(t, func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.ParallelPodManagement })
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()))
 }
 
 // A StatefulSet scales down from the highest ordinal, and pauses while another condemned pod is unhealthy.
-func TestStatefulSetIsScaledDownOnlyWhileItIsWell(t *testing.T) {
-	b := newSet(t, func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.ParallelPodManagement })
-	b.changeSet(func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.OrderedReadyPodManagement })
-	b.turn(corev1.ConditionTrue, "db-0")
+func TestStatefulSetScalesDownOnlyWhileHealthy(t *testing.T) {
+	b := newStatefulSetFixture(t, func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.ParallelPodManagement })
+	b.updateStatefulSet(func(spec *appsv1.StatefulSetSpec) { spec.PodManagementPolicy = appsv1.OrderedReadyPodManagement })
+	b.setReady(corev1.ConditionTrue, "db-0")
 	one := int32(1)
-	b.changeSet(func(spec *appsv1.StatefulSetSpec) { spec.Replicas = &one })
+	b.updateStatefulSet(func(spec *appsv1.StatefulSetSpec) { spec.Replicas = &one })
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()), "neither db-1 nor db-2 is ready")
-	b.turn(corev1.ConditionTrue, "db-1")
+	b.setReady(corev1.ConditionTrue, "db-1")
 	require.Equal(t, "db-0", podNames(b.pods()))
 }
 
@@ -93,18 +93,18 @@ func TestStatefulSetIsScaledDownOnlyWhileItIsWell(t *testing.T) {
 // partition.
 func TestStatefulSetIsUpdatedOneByOneDownToItsPartition(t *testing.T) {
 	partition := int32(1)
-	b := newSet(t, func(spec *appsv1.StatefulSetSpec) {
+	b := newStatefulSetFixture(t, func(spec *appsv1.StatefulSetSpec) {
 		spec.UpdateStrategy.RollingUpdate = &appsv1.RollingUpdateStatefulSetStrategy{Partition: &partition}
 	})
 	for _, name := range []string{"db-0", "db-1", "db-2"} {
-		b.turn(corev1.ConditionTrue, name)
+		b.setReady(corev1.ConditionTrue, name)
 	}
 	kept := b.pod("db-0").UID
-	b.changeSet(func(spec *appsv1.StatefulSetSpec) { spec.Template.Spec.Containers[0].Image = "db:2" })
-	require.Equal(t, "db-0=db:1 db-1=db:1 db-2=db:2", b.images())
-	b.turn(corev1.ConditionTrue, "db-2")
-	require.Equal(t, "db-0=db:1 db-1=db:2 db-2=db:2", b.images())
-	b.turn(corev1.ConditionTrue, "db-1")
-	require.Equal(t, "db-0=db:1 db-1=db:2 db-2=db:2", b.images())
+	b.updateStatefulSet(func(spec *appsv1.StatefulSetSpec) { spec.Template.Spec.Containers[0].Image = "db:2" })
+	require.Equal(t, "db-0=db:1 db-1=db:1 db-2=db:2", b.podImages())
+	b.setReady(corev1.ConditionTrue, "db-2")
+	require.Equal(t, "db-0=db:1 db-1=db:2 db-2=db:2", b.podImages())
+	b.setReady(corev1.ConditionTrue, "db-1")
+	require.Equal(t, "db-0=db:1 db-1=db:2 db-2=db:2", b.podImages())
 	require.Equal(t, kept, b.pod("db-0").UID, "it is below the partition")
 }

@@ -26,37 +26,37 @@ const (
 )
 
 // taintEvictionController deletes pods that do not, or no longer, tolerate their node's NoExecute taints.
-type taintEviction struct {
+type taintEvictionController struct {
 	*manager
 	events  *controlplane.Recorder
 	tainted map[string][]corev1.Taint // NoExecute taints, by node name
-	work    map[api.Key]*timedWork
+	work    map[api.Key]*timedEviction
 	running bool
 }
 
 // timedEviction is a pod deletion that is scheduled, in progress or completed.
-type timedWork struct {
+type timedEviction struct {
 	createdAt sim.Time
 	timer     sim.Timer
 	fired     bool
 }
 
 // evictionInfo describes why a pod is being evicted, for Events and the trace.
-type eviction struct {
-	pod   *corev1.Pod
-	node  string
-	taint sim.EventID // trace event of the write that added the taint
-	taken time.Duration
-	name  string // key of the taint
+type evictionInfo struct {
+	pod          *corev1.Pod
+	node         string
+	taintEvent   sim.EventID // trace event of the write that added the taint
+	toleratedFor time.Duration
+	taintKey     string // key of the taint
 }
 
-func newTaintEviction(m *manager) *taintEviction {
+func newTaintEvictionController(m *manager) *taintEvictionController {
 	component := "taint-eviction-controller"
 	if !m.release.SeparateTaintEviction {
 		component = "taint-controller"
 	}
-	tc := &taintEviction{manager: m, events: m.recorder(component), tainted: map[string][]corev1.Taint{},
-		work: map[api.Key]*timedWork{}}
+	tc := &taintEvictionController{manager: m, events: m.recorder(component), tainted: map[string][]corev1.Taint{},
+		work: map[api.Key]*timedEviction{}}
 	m.nodes.Handle(controlplane.Handler[*corev1.Node]{
 		OnAdd:    func(node *corev1.Node) { tc.nodeUpdated(nil, node) },
 		OnUpdate: tc.nodeUpdated,
@@ -70,7 +70,7 @@ func newTaintEviction(m *manager) *taintEviction {
 	return tc
 }
 
-func (tc *taintEviction) run() {
+func (tc *taintEvictionController) run() {
 	if !tc.options.EnableTaintManager {
 		return
 	}
@@ -78,7 +78,7 @@ func (tc *taintEviction) run() {
 		tc.running = true
 		for i := range tc.nodes.Len() {
 			node := tc.nodes.At(i)
-			tc.because(node)
+			tc.setCause(node)
 			tc.nodeUpdated(nil, node)
 		}
 	}, tc.pods, tc.nodes)
@@ -100,7 +100,7 @@ func sameTaints(a, b []corev1.Taint) bool {
 	})
 }
 
-func (tc *taintEviction) nodeUpdated(old, node *corev1.Node) {
+func (tc *taintEvictionController) nodeUpdated(old, node *corev1.Node) {
 	if !tc.running || old != nil && len(old.Spec.Taints)+len(node.Spec.Taints) == 0 {
 		return
 	}
@@ -122,7 +122,7 @@ func (tc *taintEviction) nodeUpdated(old, node *corev1.Node) {
 	}
 }
 
-func (tc *taintEviction) podUpdated(old, pod *corev1.Pod) {
+func (tc *taintEvictionController) podUpdated(old, pod *corev1.Pod) {
 	if !tc.running || pod.Spec.NodeName == "" {
 		return
 	}
@@ -163,13 +163,13 @@ func minTolerationTime(used []*corev1.Toleration) time.Duration {
 }
 
 // processPodOnNode schedules or cancels the eviction of a pod on a tainted node.
-func (tc *taintEviction) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint) {
+func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint) {
 	now := tc.kernel.Now()
-	e := eviction{pod: pod, node: pod.Spec.NodeName, taint: tc.taintWrite(pod.Spec.NodeName), name: taints[0].Key}
+	e := evictionInfo{pod: pod, node: pod.Spec.NodeName, taintEvent: tc.taintWrite(pod.Spec.NodeName), taintKey: taints[0].Key}
 	used, all := matchingTolerations(taints, pod.Spec.Tolerations)
 	if !all {
 		tc.cancel(pod)
-		tc.add(e, now, 0)
+		tc.scheduleEviction(e, now, 0)
 		return
 	}
 	wait := minTolerationTime(used)
@@ -179,7 +179,7 @@ func (tc *taintEviction) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint
 		}
 		return
 	}
-	e.taken = wait
+	e.toleratedFor = wait
 	start := now
 	if scheduled := tc.work[api.KeyOf(pod)]; scheduled != nil && !scheduled.fired {
 		start = scheduled.createdAt
@@ -188,10 +188,10 @@ func (tc *taintEviction) processPodOnNode(pod *corev1.Pod, taints []corev1.Taint
 		}
 		tc.cancel(pod)
 	}
-	tc.add(e, start, wait)
+	tc.scheduleEviction(e, start, wait)
 }
 
-func (tc *taintEviction) taintWrite(name string) sim.EventID {
+func (tc *taintEvictionController) taintWrite(name string) sim.EventID {
 	if node, ok := tc.nodes.Named("", name); ok {
 		return api.CauseOf(tc.kernel, node)
 	}
@@ -199,12 +199,12 @@ func (tc *taintEviction) taintWrite(name string) sim.EventID {
 }
 
 // scheduleEviction starts the timer for a pod's deletion, unless the pod already has one.
-func (tc *taintEviction) add(e eviction, createdAt sim.Time, wait time.Duration) {
+func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt sim.Time, wait time.Duration) {
 	key := api.KeyOf(e.pod)
 	if tc.work[key] != nil {
 		return
 	}
-	work := &timedWork{createdAt: createdAt, fired: wait <= 0}
+	work := &timedEviction{createdAt: createdAt, fired: wait <= 0}
 	tc.work[key] = work
 	fire := func() {
 		work.fired = true
@@ -219,16 +219,16 @@ func (tc *taintEviction) add(e eviction, createdAt sim.Time, wait time.Duration)
 		fire()
 		return
 	}
-	tc.kernel.Because(e.taint)
+	tc.kernel.Because(e.taintEvent)
 	const setting = "tolerationSeconds"
-	tc.scope.Emit(sim.Event{Level: sim.Detail, Reason: "EvictionScheduled", Related: nodeObject(e.node),
+	tc.scope.Emit(sim.Event{Level: sim.Detail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
 		Object: api.ResourceEventName(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: setting,
-		Details: sim.Details{Name: e.name}})
+		Details: sim.Details{Name: e.taintKey}})
 	work.timer = tc.scope.After(wait, setting, fire)
 }
 
 // cancel cancels a pod's scheduled eviction, and records an Event if it had not fired yet.
-func (tc *taintEviction) cancel(pod *corev1.Pod) {
+func (tc *taintEvictionController) cancel(pod *corev1.Pod) {
 	key := api.KeyOf(pod)
 	work := tc.work[key]
 	if work == nil {
@@ -239,35 +239,35 @@ func (tc *taintEviction) cancel(pod *corev1.Pod) {
 		return
 	}
 	work.timer.Stop()
-	tc.events.Record(controlplane.Event{Resource: api.Pods, Object: named(pod), Reason: "TaintManagerEviction",
+	tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(pod), Reason: "TaintManagerEviction",
 		Message: fmt.Sprintf("Cancelling deletion of Pod %s", key),
-		Trace: sim.Event{Level: sim.Story, Related: nodeObject(pod.Spec.NodeName),
+		Trace: sim.Event{Level: sim.Story, Related: nodeTraceName(pod.Spec.NodeName),
 			Details: sim.Details{How: "Cancelled"}}})
 }
 
 // podRefWithoutUID returns a pod with only its namespace and name, which is how this controller's Events refer to pods.
 // As a result, kubectl describe does not show them.
-func named(pod *corev1.Pod) *corev1.Pod {
+func podRefWithoutUID(pod *corev1.Pod) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
 }
 
 // deletePod marks the pod as disrupted and deletes it with its normal grace period. It ignores PodDisruptionBudgets.
-func (tc *taintEviction) deletePod(p *sim.Proc, e eviction) (deleted bool) {
+func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (deleted bool) {
 	if tc.kernel.Broken("eviction") {
 		return true
 	}
 	key := api.KeyOf(e.pod)
 	message := fmt.Sprintf("Marking for deletion Pod %s", key)
-	trace := sim.Event{Level: sim.Story, Related: nodeObject(e.node), Cause: e.taint, Details: sim.Details{Name: e.name}}
-	if e.taken > 0 {
-		trace.Since = e.taint
-		trace.Wait = e.taken
+	trace := sim.Event{Level: sim.Story, Related: nodeTraceName(e.node), Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
+	if e.toleratedFor > 0 {
+		trace.Since = e.taintEvent
+		trace.Wait = e.toleratedFor
 		trace.Setting = "tolerationSeconds"
 	}
 	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // the pod is already being deleted
-		trace = sim.Event{Level: sim.Detail, Related: trace.Related, Cause: e.taint, Details: sim.Details{Name: e.name}}
+		trace = sim.Event{Level: sim.Detail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}
 	}
-	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: named(e.pod), Reason: "TaintManagerEviction",
+	id := tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(e.pod), Reason: "TaintManagerEviction",
 		Message: message, Trace: trace})
 	for try := range podDeleteTries {
 		if try > 0 {
@@ -281,7 +281,7 @@ func (tc *taintEviction) deletePod(p *sim.Proc, e eviction) (deleted bool) {
 	return false
 }
 
-func (tc *taintEviction) addConditionAndDelete(p *sim.Proc, key api.Key) error {
+func (tc *taintEvictionController) addConditionAndDelete(p *sim.Proc, key api.Key) error {
 	cause := tc.kernel.Cause()
 	if tc.release.DisruptionTargetPodState {
 		pod, err := api.GetObject[*corev1.Pod](p, tc.client, key.Namespace, key.Name)

@@ -97,7 +97,7 @@ func (m *manager) changeTaints(p *sim.Proc, name string, change func([]corev1.Ta
 // matchingTolerations returns the tolerations that tolerate the taints, and whether all taints are tolerated.
 func matchingTolerations(taints []corev1.Taint, tolerations []corev1.Toleration) (used []*corev1.Toleration, all bool) {
 	for i := range taints {
-		t := api.Tolerating(tolerations, &taints[i])
+		t := api.FindToleration(tolerations, &taints[i])
 		if t == nil {
 			return nil, false
 		}
@@ -130,4 +130,4 @@ func nodeReference(name string, node *corev1.Node) *corev1.Node {
 	return ref
 }
 
-func nodeObject(name string) string { return fmt.Sprintf("node/%s", name) }
+func nodeTraceName(name string) string { return fmt.Sprintf("node/%s", name) }

@@ -25,13 +25,13 @@ import (
 const centurySeconds = int64(100 * 365 * 24 * time.Hour / time.Second)
 
 func newTokensController(m *manager) controller {
-	c := newSimple(m, "serviceaccount-token")
+	c := newSimpleController(m, "serviceaccount-token")
 	secrets := c.watch(api.Secrets, func(obj api.Object) {
 		if obj.(*corev1.Secret).Type == corev1.SecretTypeServiceAccountToken {
 			c.queue.Add(api.KeyOf(obj))
 		}
 	})
-	var accounts countable
+	var accounts listerInformer
 	accounts = c.watch(api.ServiceAccounts, func(account api.Object) {
 		if _, exists := accounts.GetAny(api.KeyOf(account)); !exists {
 			secrets.EachAny(func(s api.Object) {
@@ -42,12 +42,12 @@ func newTokensController(m *manager) controller {
 		}
 	})
 	c.sync = func(p *sim.Proc, key api.Key) error {
-		s := cached[*corev1.Secret](secrets, key.Namespace, key.Name)
+		s := getCached[*corev1.Secret](secrets, key.Namespace, key.Name)
 		if s == nil || s.Type != corev1.SecretTypeServiceAccountToken {
 			return nil
 		}
 		name := s.Annotations[corev1.ServiceAccountNameKey]
-		account, err := cached[*corev1.ServiceAccount](accounts, key.Namespace, name), error(nil)
+		account, err := getCached[*corev1.ServiceAccount](accounts, key.Namespace, name), error(nil)
 		if account == nil { // the cache may be stale
 			account, err = api.GetObject[*corev1.ServiceAccount](p, c.client, key.Namespace, name)
 		}
@@ -88,7 +88,7 @@ func (m *manager) fillToken(p *sim.Proc, s *corev1.Secret, account *corev1.Servi
 // cluster-info ConfigMap gets a signature for each bootstrap token, which a joining node uses to verify the cluster.
 
 func newBootstrapSigner(m *manager) controller {
-	c, info := newSimple(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
+	c, info := newSimpleController(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
 	configMaps := c.watch(api.ConfigMaps, func(obj api.Object) {
 		if api.KeyOf(obj) == info {
 			c.queue.Add(info)
@@ -103,7 +103,7 @@ func newBootstrapSigner(m *manager) controller {
 		}
 	})
 	c.sync = func(p *sim.Proc, _ api.Key) error {
-		old := cached[*corev1.ConfigMap](configMaps, info.Namespace, info.Name)
+		old := getCached[*corev1.ConfigMap](configMaps, info.Namespace, info.Name)
 		if old == nil || old.Data["kubeconfig"] == "" {
 			return nil
 		}

@@ -9,15 +9,15 @@ import (
 )
 
 // podDeletionOrder sorts pods by preference for deletion during a scale-down (pkg/controller ActivePodsWithRanks).
-type victimOrder struct {
-	now         time.Time
-	rank        map[string]int // number of related pods on each node
-	logarithmic bool           // compare ages on a base-2 logarithmic scale
-	cost        bool           // honor the pod-deletion-cost annotation
+type podDeletionOrder struct {
+	now             time.Time
+	rank            map[string]int // number of related pods on each node
+	logarithmic     bool           // compare ages on a base-2 logarithmic scale
+	useDeletionCost bool           // honor the pod-deletion-cost annotation
 }
 
 // compare returns a negative number if a should be deleted before b.
-func (o *victimOrder) compare(a, b *corev1.Pod) int {
+func (o *podDeletionOrder) compare(a, b *corev1.Pod) int {
 	if (a.Spec.NodeName == "") != (b.Spec.NodeName == "") {
 		return boolFirst(a.Spec.NodeName == "")
 	}
@@ -28,7 +28,7 @@ func (o *victimOrder) compare(a, b *corev1.Pod) int {
 	if readyA != readyB {
 		return boolFirst(!readyA)
 	}
-	if o.cost {
+	if o.useDeletionCost {
 		if x, y := deletionCost(a), deletionCost(b); x != y {
 			return boolFirst(x < y)
 		}
@@ -39,21 +39,21 @@ func (o *victimOrder) compare(a, b *corev1.Pod) int {
 	if readyA && readyB {
 		x, y := podCondition(a, corev1.PodReady).LastTransitionTime, podCondition(b, corev1.PodReady).LastTransitionTime
 		if !x.Equal(&y) {
-			return o.younger(x.Time, y.Time, a, b)
+			return o.compareAge(x.Time, y.Time, a, b)
 		}
 	}
 	if x, y := maxRestarts(a), maxRestarts(b); x != y {
 		return int(y - x)
 	}
 	if !a.CreationTimestamp.Equal(&b.CreationTimestamp) {
-		return o.younger(a.CreationTimestamp.Time, b.CreationTimestamp.Time, a, b)
+		return o.compareAge(a.CreationTimestamp.Time, b.CreationTimestamp.Time, a, b)
 	}
 	return 0
 }
 
 // compareAge orders the pod with the later timestamp first. In logarithmic mode, ages within the same power of two are
 // equal and the UID breaks the tie.
-func (o *victimOrder) younger(x, y time.Time, a, b *corev1.Pod) int {
+func (o *podDeletionOrder) compareAge(x, y time.Time, a, b *corev1.Pod) int {
 	if !o.logarithmic || x.IsZero() || y.IsZero() {
 		if x.IsZero() || y.IsZero() {
 			return boolFirst(x.IsZero())

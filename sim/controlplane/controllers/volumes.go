@@ -23,10 +23,10 @@ import (
 const (
 	// Annotations that record the scheduler's chosen node, a volume's provisioner, and the state of a binding
 	// (pkg/volume/util).
-	selectedNode  = "volume.kubernetes.io/selected-node"
-	provisionedBy = "pv.kubernetes.io/provisioned-by"
-	boundByUs     = "pv.kubernetes.io/bound-by-controller"
-	bindCompleted = "pv.kubernetes.io/bind-completed"
+	annSelectedNode      = "volume.kubernetes.io/selected-node"
+	annProvisionedBy     = "pv.kubernetes.io/provisioned-by"
+	annBoundByController = "pv.kubernetes.io/bound-by-controller"
+	annBindCompleted     = "pv.kubernetes.io/bind-completed"
 )
 
 // pvResync is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
@@ -84,7 +84,7 @@ func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 		return
 	}
 	for i := range c.claims.Len() {
-		if claim := c.claims.At(i); claim.Annotations[bindCompleted] == "" {
+		if claim := c.claims.At(i); claim.Annotations[annBindCompleted] == "" {
 			c.queue.Add(api.KeyOf(claim))
 		}
 	}
@@ -134,14 +134,14 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	if !ok || claim.DeletionTimestamp != nil {
 		return nil
 	}
-	if claim.Annotations[bindCompleted] != "" {
+	if claim.Annotations[annBindCompleted] != "" {
 		return c.syncBoundClaim(p, claim)
 	}
 	if claim.Spec.VolumeName != "" {
-		return c.syncNamingClaim(p, claim)
+		return c.syncPreboundClaim(p, claim)
 	}
 	class := c.classOf(claim)
-	_, selected := claim.Annotations[selectedNode]
+	_, selected := claim.Annotations[annSelectedNode]
 	v := api.FindVolume(claim, c.volumes.List(), nil)
 	waits := class != nil && class.VolumeBindingMode != nil &&
 		*class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer && !selected
@@ -158,18 +158,18 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	}
 	switch {
 	case waits:
-		c.tell(claim, corev1.EventTypeNormal, "WaitForFirstConsumer",
+		c.recordEvent(claim, corev1.EventTypeNormal, "WaitForFirstConsumer",
 			"waiting for first consumer to be created before binding")
 	case api.ClassNameOf(claim) == "":
-		c.tell(claim, corev1.EventTypeNormal, "FailedBinding",
+		c.recordEvent(claim, corev1.EventTypeNormal, "FailedBinding",
 			"no persistent volumes available for this claim and no storage class is set")
 	case class == nil:
-		c.tell(claim, corev1.EventTypeWarning, "ProvisioningFailed",
+		c.recordEvent(claim, corev1.EventTypeWarning, "ProvisioningFailed",
 			fmt.Sprintf("storageclass.storage.k8s.io %q not found", api.ClassNameOf(claim)))
 	case class.Provisioner == api.NoProvisioner:
-		c.tell(claim, corev1.EventTypeWarning, "ProvisioningFailed", "no volume plugin matched name: "+api.NoProvisioner)
-	case !c.provisionerRuns(class.Provisioner):
-		c.tell(claim, corev1.EventTypeNormal, "ExternalProvisioning", waitingFor(class.Provisioner, c.release))
+		c.recordEvent(claim, corev1.EventTypeWarning, "ProvisioningFailed", "no volume plugin matched name: "+api.NoProvisioner)
+	case !c.isProvisionerRunning(class.Provisioner):
+		c.recordEvent(claim, corev1.EventTypeNormal, "ExternalProvisioning", externalProvisioningMessage(class.Provisioner, c.release))
 	default:
 		v, err := c.provision(p, claim, class)
 		if err != nil {
@@ -182,7 +182,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 }
 
 // syncPreboundClaim binds a claim to the volume named in its spec, or records an Event that explains why it cannot.
-func (c *volumeController) syncNamingClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
+func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
 	v, exists := c.volumes.Named("", claim.Spec.VolumeName)
 	if !exists {
 		return nil
@@ -190,12 +190,12 @@ func (c *volumeController) syncNamingClaim(p *sim.Proc, claim *corev1.Persistent
 	ref, mismatch := v.Spec.ClaimRef, volumeMismatch(claim, v)
 	switch {
 	case ref == nil && mismatch != "":
-		c.tell(claim, corev1.EventTypeWarning, "VolumeMismatch",
+		c.recordEvent(claim, corev1.EventTypeWarning, "VolumeMismatch",
 			fmt.Sprintf("Cannot bind to requested volume %q: %s", v.Name, mismatch))
 	case ref == nil, ref.Namespace == claim.Namespace && ref.Name == claim.Name && (ref.UID == "" || ref.UID == claim.UID):
 		return c.bind(p, claim, v)
 	default:
-		c.tell(claim, corev1.EventTypeWarning, "FailedBinding",
+		c.recordEvent(claim, corev1.EventTypeWarning, "FailedBinding",
 			fmt.Sprintf("volume %q already bound to a different claim.", v.Name))
 	}
 	c.queue.AddAfter(api.KeyOf(claim), pvResync)
@@ -226,15 +226,15 @@ func volumeMismatch(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVol
 // syncBoundClaim verifies that a bound claim still has its volume, and marks it Lost otherwise.
 func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentVolumeClaim) error {
 	if claim.Spec.VolumeName == "" {
-		return c.lost(p, claim, "ClaimLost",
+		return c.markLost(p, claim, "ClaimLost",
 			"Bound claim has lost reference to PersistentVolume. Data on the volume is lost!")
 	}
 	v, exists := c.volumes.Named("", claim.Spec.VolumeName)
 	switch {
 	case !exists:
-		return c.lost(p, claim, "ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!")
+		return c.markLost(p, claim, "ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!")
 	case v.Spec.ClaimRef != nil && v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != claim.UID:
-		return c.lost(p, claim, "ClaimMisbound",
+		return c.markLost(p, claim, "ClaimMisbound",
 			"Two claims are bound to the same volume, this one is bound incorrectly")
 	}
 	return c.bind(p, claim, v)
@@ -255,7 +255,7 @@ func (c *volumeController) defaultClass() string {
 	return newest.Name
 }
 
-func (c *volumeController) tell(claim *corev1.PersistentVolumeClaim, kind, reason, message string) {
+func (c *volumeController) recordEvent(claim *corev1.PersistentVolumeClaim, kind, reason, message string) {
 	c.events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Type: kind, Reason: reason,
 		Message: message, Trace: sim.Event{Level: sim.Detail}})
 }
@@ -270,7 +270,7 @@ func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolume
 	class *storagev1.StorageClass) (*corev1.PersistentVolume, error) {
 	name := "pvc-" + string(claim.UID)
 	v := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{
-		provisionedBy: class.Provisioner}}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
+		annProvisionedBy: class.Provisioner}}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
 		Capacity:         corev1.ResourceList{corev1.ResourceStorage: claim.Spec.Resources.Requests[corev1.ResourceStorage]},
 		StorageClassName: class.Name, VolumeMode: claim.Spec.VolumeMode, ClaimRef: api.ClaimReference(claim),
 		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete,
@@ -284,7 +284,7 @@ func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolume
 		return api.GetObject[*corev1.PersistentVolume](p, c.client, "", name)
 	}
 	if err == nil {
-		c.tell(claim, corev1.EventTypeNormal, "ProvisioningSucceeded", "Successfully provisioned volume "+name)
+		c.recordEvent(claim, corev1.EventTypeNormal, "ProvisioningSucceeded", "Successfully provisioned volume "+name)
 	}
 	return made, err
 }
@@ -295,16 +295,16 @@ func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 	if ref := v.Spec.ClaimRef; ref == nil || ref.UID == types.UID("") {
 		copied := v.DeepCopy()
 		copied.Spec.ClaimRef = api.ClaimReference(claim)
-		copied.Annotations = ownAnnotations(copied.Annotations)
-		copied.Annotations[boundByUs] = "yes"
+		copied.Annotations = cloneStringMap(copied.Annotations)
+		copied.Annotations[annBoundByController] = "yes"
 		if v, err = api.UpdateObject(p, c.client, copied); err != nil {
 			return err
 		}
 	}
-	if claim.Spec.VolumeName != v.Name || claim.Annotations[bindCompleted] == "" {
+	if claim.Spec.VolumeName != v.Name || claim.Annotations[annBindCompleted] == "" {
 		copied := claim.DeepCopy()
-		copied.Spec.VolumeName, copied.Annotations = v.Name, ownAnnotations(copied.Annotations)
-		copied.Annotations[bindCompleted] = "yes"
+		copied.Spec.VolumeName, copied.Annotations = v.Name, cloneStringMap(copied.Annotations)
+		copied.Annotations[annBindCompleted] = "yes"
 		if claim, err = api.UpdateObject(p, c.client, copied); err != nil {
 			return err
 		}
@@ -321,7 +321,7 @@ func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 }
 
 // markLost sets a claim's phase to Lost and records a warning Event.
-func (c *volumeController) lost(p *sim.Proc, claim *corev1.PersistentVolumeClaim, reason, message string) error {
+func (c *volumeController) markLost(p *sim.Proc, claim *corev1.PersistentVolumeClaim, reason, message string) error {
 	if claim.Status.Phase == corev1.ClaimLost {
 		return nil
 	}
@@ -330,6 +330,6 @@ func (c *volumeController) lost(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 	copied.Status.AccessModes = nil
 	copied.Status.Capacity = nil
 	_, err := api.UpdateStatus(p, c.client, copied)
-	c.tell(claim, corev1.EventTypeWarning, reason, message)
+	c.recordEvent(claim, corev1.EventTypeWarning, reason, message)
 	return err
 }

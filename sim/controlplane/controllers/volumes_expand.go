@@ -13,7 +13,7 @@ import (
 // Leaves out: the kubelet's file system resize, and the claim's conditions during the resize.
 
 func newVolumeExpander(m *manager) controller {
-	c, events := newSimple(m, "persistentvolume-expander"), m.recorder("volume_expand")
+	c, events := newSimpleController(m, "persistentvolume-expander"), m.recorder("volume_expand")
 	wantsMore := func(claim *corev1.PersistentVolumeClaim) bool {
 		return claim.Status.Phase == corev1.ClaimBound &&
 			claim.Spec.Resources.Requests.Storage().Cmp(*claim.Status.Capacity.Storage()) > 0
@@ -25,11 +25,11 @@ func newVolumeExpander(m *manager) controller {
 	})
 	volumes := c.watch(api.PersistentVolumes, func(api.Object) {})
 	c.sync = func(p *sim.Proc, key api.Key) error {
-		claim := cached[*corev1.PersistentVolumeClaim](claims, key.Namespace, key.Name)
+		claim := getCached[*corev1.PersistentVolumeClaim](claims, key.Namespace, key.Name)
 		if claim == nil || !wantsMore(claim) {
 			return nil
 		}
-		v := cached[*corev1.PersistentVolume](volumes, "", claim.Spec.VolumeName)
+		v := getCached[*corev1.PersistentVolume](volumes, "", claim.Spec.VolumeName)
 		events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Reason: "ExternalExpanding",
 			Message: "waiting for an external controller to expand this PVC", Trace: sim.Event{Level: sim.Detail}})
 		if v == nil || v.Spec.CSI == nil {

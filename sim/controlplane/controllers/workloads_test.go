@@ -24,8 +24,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *bench) addNodes(n int) []string {
-	all := names("n", n)
+func (b *fixture) addNodes(n int) []string {
+	all := numberedNames("n", n)
 	for _, name := range all {
 		b.addNode(name, "")
 	}
@@ -35,12 +35,12 @@ func (b *bench) addNodes(n int) []string {
 // A pod on a dead node is replaced when it gets its deletionTimestamp, not when the node dies. The old pod stays
 // Terminating.
 func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
-	b := newBench(t, 1, "v1.36")
+	b := newFixture(t, 1, "v1.36")
 	nodes := b.addNodes(4)
 	b.addReplicaSet("web", 4)
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	require.Equal(t, 4, len(b.pods()))
 	victim := slices.IndexFunc(b.pods(), func(pod *corev1.Pod) bool { return pod.Spec.NodeName == "n1" })
 	name := b.pods()[victim].Name
@@ -49,22 +49,22 @@ func TestReplicaSetReplacesAPodWhenItIsMarkedForDeletion(t *testing.T) {
 	tolerant.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists, TolerationSeconds: &thirty}}
 	b.server.Put(tolerant)
 	b.crash("n1")
-	lost := b.when(3*time.Minute, "NotReady", func() bool { return !isPodReady(b.pod(name)) })
-	b.at(lost + 29*time.Second)
+	lost := b.runUntil(3*time.Minute, "NotReady", func() bool { return !isPodReady(b.pod(name)) })
+	b.advanceTo(lost + 29*time.Second)
 	require.Equal(t, 4, len(b.pods()), "nothing was made while the pod only was not ready")
-	deleted := b.when(3*time.Minute, "deletion", func() bool { return b.pod(name).DeletionTimestamp != nil })
-	b.at(deleted + 100*time.Millisecond)
+	deleted := b.runUntil(3*time.Minute, "deletion", func() bool { return b.pod(name).DeletionTimestamp != nil })
+	b.advanceTo(deleted + 100*time.Millisecond)
 	require.Equal(t, 5, len(b.pods()))
 	created := b.events("SuccessfulCreate")
 	assert.Equal(t, "machine/n1", b.rootCause(created[len(created)-1]).Object)
 	assert.Contains(t, created[len(created)-1].Message, "Created pod: web-")
-	b.at(10 * time.Minute)
+	b.advanceTo(10 * time.Minute)
 	assert.NotNil(t, b.pod(name).DeletionTimestamp, "nobody but its kubelet can end it")
 }
 
 // Pods are deleted in this order: unscheduled, Pending, not ready, lower deletion cost, on a crowded node, recently
 // ready, restarted, newer.
-func TestVictimOrder(t *testing.T) {
+func TestPodDeletionOrder(t *testing.T) {
 	now := sim.New(1).Wall(sim.Time(1000 * time.Second))
 	pod := func(name, node string, phase corev1.PodPhase, readyFor time.Duration) *corev1.Pod {
 		p := newTestPod(name, node, phase)
@@ -86,7 +86,7 @@ func TestVictimOrder(t *testing.T) {
 	restarted.Status.ContainerStatuses = []corev1.ContainerStatus{{RestartCount: 3}}
 	old := pod("old", "n2", corev1.PodRunning, 400*time.Second)
 	pods := []*corev1.Pod{old, restarted, young, crowded, cheap, notReady, pending, unassigned}
-	order := victimOrder{now: now, rank: map[string]int{"n2": 1, "n3": 2}, logarithmic: true, cost: true}
+	order := podDeletionOrder{now: now, rank: map[string]int{"n2": 1, "n3": 2}, logarithmic: true, useDeletionCost: true}
 	slices.SortStableFunc(pods, order.compare)
 	assert.Equal(t, "unassigned pending not-ready cheap crowded young restarted old", podNames(pods))
 
@@ -104,7 +104,7 @@ func newTestPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
 		Status: corev1.PodStatus{Phase: phase}}
 }
 
-func (b *bench) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
+func (b *fixture) addDeployment(name string, replicas int32, strategy appsv1.DeploymentStrategyType) *appsv1.Deployment {
 	labels := map[string]string{"app": name}
 	deadline := int32(600)
 	return b.server.Put(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Generation: 1},
@@ -114,11 +114,11 @@ func (b *bench) addDeployment(name string, replicas int32, strategy appsv1.Deplo
 				Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "web:1"}}}}}}).(*appsv1.Deployment)
 }
 
-func (b *bench) deployment(name string) *appsv1.Deployment {
+func (b *fixture) deployment(name string) *appsv1.Deployment {
 	return b.server.Get(api.Deployments, "default", name).(*appsv1.Deployment)
 }
 
-func (b *bench) change(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
+func (b *fixture) updateDeployment(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
 	d = d.DeepCopy()
 	edit(d)
 	d.Generation++
@@ -128,17 +128,17 @@ func (b *bench) change(d *appsv1.Deployment, edit func(*appsv1.Deployment)) {
 // With 4 replicas and a maxSurge and maxUnavailable of 25%, there are at most 5 pods and at least 3 available ones
 // throughout the rollout.
 func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
-	b := newBench(t, 2, "v1.36")
+	b := newFixture(t, 2, "v1.36")
 	nodes := b.addNodes(4)
 	b.addDeployment("web", 4, appsv1.RollingUpdateDeploymentStrategyType)
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(20 * time.Second)
+	b.advanceTo(20 * time.Second)
 	require.EqualValues(t, 4, b.deployment("web").Status.AvailableReplicas)
 	assert.Equal(t, "1", b.deployment("web").Annotations[revisionAnnotation])
-	b.change(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = "web:2" })
+	b.updateDeployment(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = "web:2" })
 	for b.kernel.Now() < sim.Time(60*time.Second) {
-		b.at(b.kernel.Now().Duration() + 50*time.Millisecond)
+		b.advanceTo(b.kernel.Now().Duration() + 50*time.Millisecond)
 		alive, available := 0, 0
 		for _, pod := range b.pods() {
 			if isActive(pod) {
@@ -164,38 +164,38 @@ func TestRollingUpdateKeepsWithinSurgeAndUnavailability(t *testing.T) {
 
 // Rolling back to an older template reuses the old ReplicaSet with a new revision number.
 func TestRollbackReusesTheOldReplicaSet(t *testing.T) {
-	b := newBench(t, 3, "v1.36")
+	b := newFixture(t, 3, "v1.36")
 	nodes := b.addNodes(3)
 	b.addDeployment("web", 2, appsv1.RollingUpdateDeploymentStrategyType)
 	b.runNewPods(nodes...)
 	b.start()
 	for i, image := range []string{"web:2", "web:1"} {
-		b.at(time.Duration(i+1) * 20 * time.Second)
-		b.change(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = image })
+		b.advanceTo(time.Duration(i+1) * 20 * time.Second)
+		b.updateDeployment(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = image })
 	}
-	b.at(time.Minute)
+	b.advanceTo(time.Minute)
 	assert.Len(t, b.server.List(api.ReplicaSets), 2)
 	assert.Equal(t, "3", b.deployment("web").Annotations[revisionAnnotation])
 }
 
 // Recreate waits until the last old pod is gone, so a pod stuck on a dead node blocks it indefinitely.
 func TestRecreateWaitsForAPodOnADeadNode(t *testing.T) {
-	b := newBench(t, 4, "v1.36")
+	b := newFixture(t, 4, "v1.36")
 	nodes := b.addNodes(2)
 	b.addDeployment("web", 2, appsv1.RecreateDeploymentStrategyType)
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(20 * time.Second)
+	b.advanceTo(20 * time.Second)
 	b.crash("n1")
-	b.change(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = "web:2" })
-	b.at(2 * time.Minute)
+	b.updateDeployment(b.deployment("web"), func(d *appsv1.Deployment) { d.Spec.Template.Spec.Containers[0].Image = "web:2" })
+	b.advanceTo(2 * time.Minute)
 	require.Equal(t, 1, len(b.pods()))
 	b.server.Remove(b.pods()[0])
-	b.at(b.kernel.Now().Duration() + 5*time.Second)
+	b.advanceTo(b.kernel.Now().Duration() + 5*time.Second)
 	assert.Equal(t, 2, len(b.pods()))
 }
 
-func TestDeploymentArithmetic(t *testing.T) {
+func TestResolveFenceposts(t *testing.T) {
 	for _, c := range []struct {
 		replicas                   int32
 		maxSurge, maxUnavailable   string
@@ -205,11 +205,11 @@ func TestDeploymentArithmetic(t *testing.T) {
 		{5, "0", "0", 0, 1}, {8, "100%", "0", 8, 0}, {2, "1", "5", 1, 2},
 	} {
 		surge, unavailable := intstr.Parse(c.maxSurge), intstr.Parse(c.maxUnavailable)
-		r := &rollout{d: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &c.replicas,
+		r := &rollout{deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &c.replicas,
 			Strategy: appsv1.DeploymentStrategy{
 				Type:          appsv1.RollingUpdateDeploymentStrategyType,
 				RollingUpdate: &appsv1.RollingUpdateDeployment{MaxSurge: &surge, MaxUnavailable: &unavailable}}}}}
-		gotSurge, gotUnavailable := r.fenceposts()
+		gotSurge, gotUnavailable := r.resolveFenceposts()
 		assert.Equal(t, []int32{c.wantSurge, c.wantUnavailable}, []int32{gotSurge, gotUnavailable}, "%+v", c)
 	}
 }
@@ -218,7 +218,7 @@ func TestDeploymentArithmetic(t *testing.T) {
 // the largest.
 func TestProportionalScaling(t *testing.T) {
 	replicas := int32(20)
-	r := &rollout{d: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &replicas,
+	r := &rollout{deployment: &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Replicas: &replicas,
 		Strategy: appsv1.DeploymentStrategy{
 			Type: appsv1.RollingUpdateDeploymentStrategyType}}}}
 	set := func(name string, n int32) *appsv1.ReplicaSet {
@@ -227,12 +227,12 @@ func TestProportionalScaling(t *testing.T) {
 			Spec: appsv1.ReplicaSetSpec{Replicas: &n}}
 	}
 	sets := []*appsv1.ReplicaSet{set("new", 5), set("old", 8)}
-	sizes := r.proportions(sets, 12)
+	sizes := r.proportionalSizes(sets, 12)
 	assert.Equal(t, "old", sets[0].Name)
 	assert.Equal(t, []int32{15, 10}, sizes)
 }
 
-func (b *bench) addDaemonSet() {
+func (b *fixture) addDaemonSet() {
 	labels := map[string]string{"app": "agent"}
 	b.server.Put(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "agent", Generation: 1},
 		Spec: appsv1.DaemonSetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels},
@@ -242,31 +242,31 @@ func (b *bench) addDaemonSet() {
 // From recording 01: the DaemonSet's DESIRED count drops by one when the node gets its NoSchedule taint, and its pod is
 // never evicted.
 func TestDaemonSetPodStaysOnADeadNode(t *testing.T) {
-	b := newBench(t, 9, "v1.36")
+	b := newFixture(t, 9, "v1.36")
 	b.addNodes(4)
 	b.addDaemonSet()
 	b.runNewPods("n1", "n2", "n3", "n4")
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	status := func() appsv1.DaemonSetStatus {
 		return b.server.Get(api.DaemonSets, "default", "agent").(*appsv1.DaemonSet).Status
 	}
 	require.EqualValues(t, 4, status().DesiredNumberScheduled)
 	b.crash("n1")
-	b.at(8 * time.Minute)
+	b.advanceTo(8 * time.Minute)
 	assert.EqualValues(t, 3, status().DesiredNumberScheduled)
 	assert.EqualValues(t, 1, status().NumberMisscheduled)
 	for _, pod := range b.pods() {
 		assert.Nil(t, pod.DeletionTimestamp)
 	}
 	b.boot("n1")
-	b.at(9 * time.Minute)
+	b.advanceTo(9 * time.Minute)
 	assert.EqualValues(t, 4, status().DesiredNumberScheduled)
 }
 
 // A StatefulSet pod's identity is in use as long as the object exists, so a pod stuck Terminating is not replaced.
 func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
-	b := newBench(t, 10, "v1.36")
+	b := newFixture(t, 10, "v1.36")
 	nodes := b.addNodes(4)
 	labels, replicas := map[string]string{"app": "db"}, int32(3)
 	b.server.Put(&appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "db", Generation: 1},
@@ -274,17 +274,17 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	require.Equal(t, "db-0 db-1 db-2", podNames(b.pods()))
 	at := b.pod("db-1").Spec.NodeName
 	uid := b.pod("db-1").UID
 	b.crash(at)
-	b.at(90 * time.Second) // the pod has no tolerations, so it is deleted as soon as the node is tainted
+	b.advanceTo(90 * time.Second) // the pod has no tolerations, so it is deleted as soon as the node is tainted
 	require.NotNil(t, b.pod("db-1").DeletionTimestamp)
-	b.at(5 * time.Minute)
+	b.advanceTo(5 * time.Minute)
 	assert.Equal(t, uid, b.pod("db-1").UID)
 	b.server.Remove(b.pod("db-1"))
-	b.at(5*time.Minute + 5*time.Second)
+	b.advanceTo(5*time.Minute + 5*time.Second)
 	require.NotNil(t, b.pod("db-1"))
 	assert.NotEqual(t, uid, b.pod("db-1").UID)
 	created := b.events("SuccessfulCreate")
@@ -292,8 +292,8 @@ func TestStatefulSetWaitsForTheOldPodToBeGone(t *testing.T) {
 }
 
 // When a node is lost, its pods stop counting as healthy in the PDB and as ready in the EndpointSlice at the same time.
-func TestLostNodeEmptiesSlicesAndBudget(t *testing.T) {
-	b := newBench(t, 11, "v1.36")
+func TestLostNodeUpdatesEndpointSliceAndPDB(t *testing.T) {
+	b := newFixture(t, 11, "v1.36")
 	nodes := b.addNodes(4)
 	b.addReplicaSet("web", 4)
 	two := intstr.FromInt32(3)
@@ -306,13 +306,13 @@ func TestLostNodeEmptiesSlicesAndBudget(t *testing.T) {
 			Protocol: corev1.ProtocolTCP}}}})
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(10 * time.Second)
+	b.advanceTo(10 * time.Second)
 	for i, pod := range b.pods() {
 		pod = pod.DeepCopy()
 		pod.Status.PodIP = fmt.Sprintf("10.244.0.%d", i+1)
 		b.server.Put(pod)
 	}
-	b.at(30 * time.Second)
+	b.advanceTo(30 * time.Second)
 	budget := func() policyv1.PodDisruptionBudgetStatus {
 		return b.server.Get(api.PodDisruptionBudgets, "default", "web").(*policyv1.PodDisruptionBudget).Status
 	}
@@ -323,8 +323,8 @@ func TestLostNodeEmptiesSlicesAndBudget(t *testing.T) {
 	}
 	require.Len(t, slice().Endpoints, 4)
 	b.crash("n1")
-	unknown := b.when(3*time.Minute, "Unknown", func() bool { return ready(b.node("n1")) == corev1.ConditionUnknown })
-	b.at(unknown + 2*time.Second)
+	unknown := b.runUntil(3*time.Minute, "Unknown", func() bool { return readyStatus(b.node("n1")) == corev1.ConditionUnknown })
+	b.advanceTo(unknown + 2*time.Second)
 	assert.EqualValues(t, 0, budget().DisruptionsAllowed)
 	serving := 0
 	for _, e := range slice().Endpoints {
@@ -336,7 +336,7 @@ func TestLostNodeEmptiesSlicesAndBudget(t *testing.T) {
 }
 
 func TestJobRetriesFailedPodsWithBackoff(t *testing.T) {
-	b := newBench(t, 12, "v1.36")
+	b := newFixture(t, 12, "v1.36")
 	b.addNodes(1)
 	one := int32(1)
 	limit := int32(3)
@@ -364,7 +364,7 @@ func TestJobRetriesFailedPodsWithBackoff(t *testing.T) {
 		}
 	})
 	b.start()
-	b.at(10 * time.Minute)
+	b.advanceTo(10 * time.Minute)
 	job := b.server.Get(api.Jobs, "default", "task").(*batchv1.Job)
 	require.True(t, jobFinished(job))
 	assert.EqualValues(t, 4, job.Status.Failed)
@@ -374,32 +374,32 @@ func TestJobRetriesFailedPodsWithBackoff(t *testing.T) {
 	}
 }
 
-func TestJobEndsAtItsDeadline(t *testing.T) {
-	b := newBench(t, 12, "v1.36")
+func TestJobFailsAtItsDeadline(t *testing.T) {
+	b := newFixture(t, 12, "v1.36")
 	b.runNewPods(b.addNodes(1)...)
 	thirty, labels := int64(30), map[string]string{"job": "task"}
 	b.server.Put(&batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "task", Generation: 1},
 		Spec: batchv1.JobSpec{ActiveDeadlineSeconds: &thirty, Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}}}})
 	b.start()
-	b.at(29 * time.Second)
+	b.advanceTo(29 * time.Second)
 	require.Len(t, b.pods(), 1)
-	b.at(35 * time.Second)
+	b.advanceTo(35 * time.Second)
 	assert.Empty(t, b.pods())
 	status := b.server.Get(api.Jobs, "default", "task").(*batchv1.Job).Status
 	assert.Equal(t, "DeadlineExceeded", jobCondition(&status, batchv1.JobFailed).Reason)
 }
 
 // A namespace is finalized only after all its contents have been deleted.
-func TestNamespaceIsEmptiedBeforeItGoes(t *testing.T) {
-	b := newBench(t, 13, "v1.36")
+func TestNamespaceIsEmptiedBeforeFinalization(t *testing.T) {
+	b := newFixture(t, 13, "v1.36")
 	nodes := b.addNodes(2)
 	b.server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default"},
 		Spec: corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}}})
 	b.addReplicaSet("web", 2)
 	b.runNewPods(nodes...)
 	b.start()
-	b.at(20 * time.Second)
+	b.advanceTo(20 * time.Second)
 	require.NotNil(t, b.server.Get(api.ServiceAccounts, "default", "default"))
 	ns := b.server.Get(api.Namespaces, "", "default").(*corev1.Namespace).DeepCopy()
 	now := metav1.NewTime(b.kernel.Wall(b.kernel.Now()))
@@ -413,36 +413,36 @@ func TestNamespaceIsEmptiedBeforeItGoes(t *testing.T) {
 		err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause}}
 		return err
 	}
-	b.at(24 * time.Second)
+	b.advanceTo(24 * time.Second)
 	assert.Equal(t, 2, len(b.pods()), "other servers get 5 s to notice")
-	b.at(2 * time.Minute)
+	b.advanceTo(2 * time.Minute)
 	assert.Empty(t, b.pods())
 	assert.Empty(t, b.server.Get(api.Namespaces, "", "default").(*corev1.Namespace).Spec.Finalizers)
 }
 
-func TestRemovedFlagsAreRefused(t *testing.T) {
+func TestRemovedFlagsAreRejected(t *testing.T) {
 	for version, want := range map[string]string{ // any order: the runs are independent
 		"v1.36": "Error: unknown flag: --pod-eviction-timeout", "v1.20": ""} {
-		b := newBench(t, 14, version)
+		b := newFixture(t, 14, version)
 		why := "still running"
 		p := b.dc.Machine("cp-1").Start("kube-controller-manager", func(p *hardware.Process) {
 			Main(p, []string{"--master=https://cp-1:6443", "--pod-eviction-timeout=1m"}, version)
 		})
-		p.Wait(b.kernel.Root(), func(s hardware.ExitStatus) { why = fmt.Sprint(s.Code, " ", s.Why) })
-		b.at(5 * time.Second)
+		p.Wait(b.kernel.Root(), func(s hardware.ExitStatus) { why = fmt.Sprint(s.Code, " ", s.Reason) })
+		b.advanceTo(5 * time.Second)
 		if want == "" {
 			assert.Equal(t, "still running", why)
 		} else {
 			assert.Equal(t, "1 "+want, why)
 		}
 	}
-	modelled, accepted := Flags(newBench(t, 15, "v1.36").release)
+	modelled, accepted := Flags(newFixture(t, 15, "v1.36").release)
 	assert.Contains(t, modelled, "node-monitor-grace-period")
 	assert.Contains(t, accepted, "cluster-cidr")
 }
 
 // The tally must not reuse the previous pod's match result for a pod with different labels.
-func TestTallyLooksAtEachPodsLabels(t *testing.T) {
+func TestTallyChecksEachPodsLabels(t *testing.T) {
 	own, more := map[string]string{"app": "web"}, map[string]string{"app": "web", "hash": "a"}
 	rs := &appsv1.ReplicaSet{Spec: appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{MatchLabels: own},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: more}}}}
@@ -451,5 +451,5 @@ func TestTallyLooksAtEachPodsLabels(t *testing.T) {
 		tally.add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: labels}}, 1)
 	}
 	assert.Equal(t, podCount{active: 4, fullyLabeled: 3}, tally.podCount)
-	assert.Equal(t, 3, tally.alien)
+	assert.Equal(t, 3, tally.mismatched)
 }

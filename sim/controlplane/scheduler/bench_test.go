@@ -21,7 +21,7 @@ import (
 func BenchmarkSchedule(b *testing.B) {
 	for _, nodes := range []int{100, 1000, 5000} {
 		b.Run(fmt.Sprintf("%d-nodes", nodes), func(b *testing.B) {
-			w := newWorld(b, 1, 36)
+			w := newFixture(b, 1, 36)
 			yes := true
 			for i := range 50 {
 				rs := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("app-%d", i)}}
@@ -30,27 +30,27 @@ func BenchmarkSchedule(b *testing.B) {
 			}
 			w.run(time.Second)
 			for i := range nodes {
-				w.s.cache.AddNode(node(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
+				w.sched.cache.AddNode(makeNode(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
 			}
 			pods := make([]*queue.QueuedPodInfo, b.N)
 			for i := range pods {
 				app := fmt.Sprintf("app-%d", i%50)
-				p := pod(fmt.Sprintf("web-%d", i), 10, func(p *corev1.Pod) {
+				p := makePod(fmt.Sprintf("web-%d", i), 10, func(p *corev1.Pod) {
 					p.Labels = map[string]string{"app": app}
 					p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: app,
 						Controller: &yes}}
 				})
 				p.UID = types.UID(p.Name)
-				pods[i] = &queue.QueuedPodInfo{PodInfo: w.s.cache.PodInfo(p)}
+				pods[i] = &queue.QueuedPodInfo{PodInfo: w.sched.cache.PodInfo(p)}
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i := range b.N {
 				var d fwk.Diagnosis
-				node, err := w.s.schedulePod(&fwk.CycleState{}, pods[i], &d)
+				node, err := w.sched.schedulePod(&fwk.CycleState{}, pods[i], &d)
 				require.NoError(b, err)
 				if node != nil {
-					w.s.cache.AssumePod(pods[i].PodInfo, node.Name())
+					w.sched.cache.AssumePod(pods[i].PodInfo, node.Name())
 				}
 			}
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "pods/s")
@@ -63,12 +63,12 @@ func BenchmarkCluster(b *testing.B) {
 	for range b.N {
 		options := newFlags(api.ReleaseOf(36)).Options
 		options.RateLimit.QPS = -1 // disable the rate limit
-		w := newWorldWith(b, 1, options, 36)
+		w := newFixtureWithOptions(b, 1, options, 36)
 		for i := range 1000 {
-			w.put(node(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
+			w.put(makeNode(fmt.Sprintf("worker-%d", i), string(rune('a'+i%3))))
 		}
 		for i := range 10_000 {
-			w.put(pod(fmt.Sprintf("web-%d", i), 10))
+			w.put(makePod(fmt.Sprintf("web-%d", i), 10))
 		}
 		w.run(30 * time.Second)
 		require.Len(b, w.bound, 10_000)

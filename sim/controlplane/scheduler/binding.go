@@ -19,7 +19,7 @@ import (
 func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 	pod := info.Pod
 	cause := s.kernel.Cause()
-	b := s.bindings.Take()
+	b := s.freeBindRequests.Get()
 	b.object.ObjectMeta = metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}
 	b.object.Target = corev1.ObjectReference{Kind: "Node", Name: node}
 	b.request = api.Request{Verb: api.Create, Resource: api.Pods, Subresource: "binding", Namespace: pod.Namespace,
@@ -29,9 +29,9 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 			s.handleBindingCycleError(info, node, err)
 			return
 		}
-		s.bindings.Give(b)
+		s.freeBindRequests.Put(b)
 		s.kernel.Because(cause)
-		s.recorder.Record(record{pod: pod, kind: corev1.EventTypeNormal, reason: "Scheduled", action: "Binding",
+		s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeNormal, reason: "Scheduled", action: "Binding",
 			note: "Successfully assigned " + pod.Namespace + "/" + pod.Name + " to " + node,
 			trace: sim.Event{Level: sim.Story, Related: "node/" + node, Since: info.Since, Wait: info.Wait,
 				Setting: info.Setting}})
@@ -39,7 +39,7 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 }
 
 // bindRequest holds a Binding and its request in a single allocation, which is reused after a successful response.
-type binding struct {
+type bindRequest struct {
 	object  corev1.Binding
 	request api.Request
 }
@@ -49,8 +49,8 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	freed := info.Pod.DeepCopy()
 	freed.Spec.NodeName = node
 	s.cache.ForgetPod(info.Pod.UID)
-	s.move(assignedPodDelete(freed))
-	f := failure{reason: corev1.PodReasonSchedulerError, nominate: new(string),
+	s.requeueOnChange(assignedPodDelete(freed))
+	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, nominatedNode: new(string),
 		message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
 	switch { // messages as of v1.13.0, v1.19.0 and v1.25.0
 	case s.features.Minor < 14:
@@ -64,12 +64,12 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 }
 
 // schedulingFailure describes why a pod could not be scheduled and how to update its status.
-type failure struct {
-	reason   string   // reason of the PodScheduled condition
-	message  string   // message of the condition and the Event
-	unfit    string   // the message without the preemption part
-	plugins  []string // plugins that rejected the pod; empty after an error
-	nominate *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
+type schedulingFailure struct {
+	reason        string   // reason of the PodScheduled condition
+	message       string   // message of the condition and the Event
+	fitMessage    string   // the message without the preemption part
+	plugins       []string // plugins that rejected the pod; empty after an error
+	nominatedNode *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
 }
 
 // noteLengthLimit is the maximum length of an Event's message (pkg/apis/core/validation NoteLengthLimit).
@@ -77,33 +77,33 @@ const noteLengthLimit = 1024
 
 // handleSchedulingFailure requeues the pod, records a FailedScheduling Event and waits for the pod's status update. The
 // failure is reported even if the pod has been bound in the meantime.
-func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodInfo, f failure) {
+func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodInfo, f schedulingFailure) {
 	pod, known := s.lookup(info.Pod)
 	switch {
 	case known && pod.UID != info.Pod.UID:
 		s.queue.Done(info.Pod.UID)
 		if !known || pod.UID == info.Pod.UID { // report the failure even if the pod was deleted or bound elsewhere
-			s.kernel.Because(s.tellFailure(info.Pod, info, &f))
+			s.kernel.Because(s.recordFailure(info.Pod, info, &f))
 			s.updatePodStatus(p, info.Pod, f)
-			delete(s.told, info.Pod.UID)
+			delete(s.lastFailureMessage, info.Pod.UID)
 		}
 		return
-	case !known || assigned(pod):
+	case !known || isAssigned(pod):
 		s.queue.Done(info.Pod.UID)
-		s.kernel.Because(s.tellFailure(info.Pod, info, &f))
+		s.kernel.Because(s.recordFailure(info.Pod, info, &f))
 		s.updatePodStatus(p, info.Pod, f)
 		return
 	}
 	info.PodInfo = s.cache.PodInfo(pod)
 	info.UnschedulablePlugins = f.plugins
-	info.Failed = s.tellFailure(pod, info, &f)
-	s.kernel.Because(info.Failed)
+	info.LastFailure = s.recordFailure(pod, info, &f)
+	s.kernel.Because(info.LastFailure)
 	nominated := pod.Status.NominatedNodeName
-	if f.nominate != nil {
-		nominated = *f.nominate
+	if f.nominatedNode != nil {
+		nominated = *f.nominatedNode
 	}
 	s.queue.AddNominatedPod(info.PodInfo, nominated)
-	if s.features.AsksServerFirst {
+	if s.features.GetPodBeforeRequeue {
 		s.scope.Go("retry", func(p *sim.Proc) { s.requeueFromServer(p, info) })
 	} else {
 		s.queue.AddUnschedulableIfNotPresent(info)
@@ -125,7 +125,7 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 		switch {
 		case err == nil:
 			pod, ok := answer.Object.(*corev1.Pod)
-			if ok && pod.UID == info.Pod.UID && !assigned(pod) {
+			if ok && pod.UID == info.Pod.UID && !isAssigned(pod) {
 				s.queue.AddUnschedulableIfNotPresent(info)
 			} else {
 				s.queue.Done(info.Pod.UID)
@@ -142,25 +142,25 @@ func (s *Scheduler) requeueFromServer(p *sim.Proc, info *queue.QueuedPodInfo) {
 
 // recordFailure records a FailedScheduling Event. Its trace event has Story level only if the pod's message has
 // changed.
-func (s *Scheduler) tellFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f *failure) sim.EventID {
+func (s *Scheduler) recordFailure(pod *corev1.Pod, info *queue.QueuedPodInfo, f *schedulingFailure) sim.EventID {
 	level, message := sim.Detail, f.message
-	if s.told[pod.UID] != message && !says(pod, message) {
+	if s.lastFailureMessage[pod.UID] != message && !hasScheduledMessage(pod, message) {
 		level = sim.Story
 	}
-	s.told[pod.UID] = message
+	s.lastFailureMessage[pod.UID] = message
 	note := message
 	if len(note) > noteLengthLimit {
 		note = note[:noteLengthLimit-len(" ...")] + " ..."
 	}
-	return s.recorder.Record(record{pod: pod, kind: corev1.EventTypeWarning, reason: "FailedScheduling",
+	return s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeWarning, reason: "FailedScheduling",
 		action: "Scheduling", note: note,
 		trace: sim.Event{Level: level, Since: info.Since, Wait: info.Wait, Setting: info.Setting,
-			Details: sim.Details{Name: f.unfit}}})
+			Details: sim.Details{Name: f.fitMessage}}})
 }
 
 // hasScheduledMessage reports whether the pod's PodScheduled condition already has message, set by this scheduler or a
 // previous one.
-func says(pod *corev1.Pod, message string) bool {
+func hasScheduledMessage(pod *corev1.Pod, message string) bool {
 	for i := range pod.Status.Conditions {
 		if c := &pod.Status.Conditions[i]; c.Type == corev1.PodScheduled {
 			return c.Message == message
@@ -188,14 +188,14 @@ type podConditionPatch struct {
 }
 
 // updatePodStatus patches the PodScheduled condition and the nominated node if either has changed.
-func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f failure) {
+func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f schedulingFailure) {
 	var patch podStatusPatch
 	c := podConditionPatch{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: f.reason, Message: f.message}
 	if s.setCondition(pod, &c) {
 		patch.Status.Conditions = []podConditionPatch{c}
 	}
-	if f.nominate != nil && *f.nominate != pod.Status.NominatedNodeName {
-		patch.Status.NominatedNodeName = f.nominate
+	if f.nominatedNode != nil && *f.nominatedNode != pod.Status.NominatedNodeName {
+		patch.Status.NominatedNodeName = f.nominatedNode
 	}
 	if patch.Status.Conditions != nil || patch.Status.NominatedNodeName != nil {
 		_ = s.patchStatus(p, pod, &patch) // upstream only logs this error; the next attempt patches the status again

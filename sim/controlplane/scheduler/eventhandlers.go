@@ -22,32 +22,34 @@ func (s *Scheduler) addEventHandlers() {
 		OnDelete: func(pod *corev1.Pod, _ bool) { s.deletePod(pod) }})
 	inf.claims.Handle(controlplane.Handler[*corev1.PersistentVolumeClaim]{
 		OnAdd: func(claim *corev1.PersistentVolumeClaim) {
-			s.move(fwk.Change{Event: event(fwk.PersistentVolumeClaim, fwk.Add), NewPVC: claim})
+			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolumeClaim, fwk.Add), NewPVC: claim})
 		},
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) {
-			s.move(fwk.Change{Event: event(fwk.PersistentVolumeClaim, fwk.Update), NewPVC: claim})
+			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolumeClaim, fwk.Update), NewPVC: claim})
 		}})
 	inf.classes.Handle(controlplane.Handler[*storagev1.StorageClass]{
 		OnAdd: func(*storagev1.StorageClass) {
-			s.move(fwk.Change{Event: event(fwk.StorageClass, fwk.Add)})
+			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.StorageClass, fwk.Add)})
 		}})
 	inf.volumes.Handle(controlplane.Handler[*corev1.PersistentVolume]{
-		OnAdd: func(*corev1.PersistentVolume) { s.move(fwk.Change{Event: event(fwk.PersistentVolume, fwk.Add)}) },
+		OnAdd: func(*corev1.PersistentVolume) {
+			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolume, fwk.Add)})
+		},
 		OnUpdate: func(_, _ *corev1.PersistentVolume) {
-			s.move(fwk.Change{Event: event(fwk.PersistentVolume, fwk.Update)})
+			s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.PersistentVolume, fwk.Update)})
 		}})
 	if !s.features.EventsPerPlugin { // Service changes mattered to the ServiceAffinity predicate
-		changed := func() { s.move(fwk.Change{Event: event(fwk.Service, fwk.Update)}) }
+		changed := func() { s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Service, fwk.Update)}) }
 		inf.services.Handle(controlplane.Handler[*corev1.Service]{OnAdd: func(*corev1.Service) { changed() },
 			OnUpdate: func(_, _ *corev1.Service) { changed() }, OnDelete: func(*corev1.Service, bool) { changed() }})
 	}
 }
 
-func event(resource fwk.EventResource, action fwk.ActionType) fwk.ClusterEvent {
+func clusterEvent(resource fwk.EventResource, action fwk.ActionType) fwk.ClusterEvent {
 	return fwk.ClusterEvent{Resource: resource, Action: action}
 }
 
-func (s *Scheduler) move(change fwk.Change) {
+func (s *Scheduler) requeueOnChange(change fwk.Change) {
 	if !s.queue.Idle() {
 		s.queue.MoveAllToActiveOrBackoffQueue(change, nil)
 	}
@@ -56,7 +58,7 @@ func (s *Scheduler) move(change fwk.Change) {
 func (s *Scheduler) addNodeToCache(node *corev1.Node) {
 	s.cache.AddNode(node)
 	if !s.queue.Idle() {
-		s.queue.MoveAllToActiveOrBackoffQueue(fwk.Change{Event: event(fwk.Node, fwk.Add), NewNode: node},
+		s.queue.MoveAllToActiveOrBackoffQueue(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Add), NewNode: node},
 			s.preCheckForNode(node.Name))
 	}
 }
@@ -66,8 +68,8 @@ func (s *Scheduler) updateNodeInCache(old, node *corev1.Node) {
 	if s.queue.Idle() {
 		return
 	}
-	if !s.features.Backoff { // up to K@1.13, any node update requeues pods, even a heartbeat
-		s.move(fwk.Change{Event: event(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
+	if !s.features.Backoff { // up to v1.13, any node update requeues pods, even a heartbeat
+		s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Update), OldNode: old, NewNode: node})
 		return
 	}
 	for _, happened := range fwk.NodeSchedulingPropertiesChange(old, node) {
@@ -77,8 +79,8 @@ func (s *Scheduler) updateNodeInCache(old, node *corev1.Node) {
 }
 
 func (s *Scheduler) deleteNodeFromCache(node *corev1.Node) {
-	if s.features.NodeDeletionWakes {
-		s.move(fwk.Change{Event: event(fwk.Node, fwk.Delete), OldNode: node})
+	if s.features.RequeueOnNodeDelete {
+		s.requeueOnChange(fwk.Change{Event: clusterEvent(fwk.Node, fwk.Delete), OldNode: node})
 	}
 	s.cache.RemoveNode(node)
 }
@@ -94,23 +96,23 @@ func (s *Scheduler) preCheckForNode(name string) queue.PreEnqueueCheck {
 		if node == nil || !plugins.AdmissionCheck(pod, node) {
 			return false
 		}
-		_, repelled := node.Repels(pod.Pod.Spec.Tolerations)
+		_, repelled := node.UntoleratedTaint(pod.Pod.Spec.Tolerations)
 		return !repelled
 	}
 }
 
-func assigned(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" }
+func isAssigned(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" }
 
 // isResponsibleFor reports whether pod is meant for this scheduler.
-func responsible(pod *corev1.Pod) bool {
+func isResponsibleFor(pod *corev1.Pod) bool {
 	return pod.Spec.SchedulerName == defaultSchedulerName || pod.Spec.SchedulerName == ""
 }
 
 func (s *Scheduler) addPod(pod *corev1.Pod) {
 	switch {
-	case assigned(pod):
+	case isAssigned(pod):
 		s.addAssignedPodToCache(pod)
-	case responsible(pod):
+	case isResponsibleFor(pod):
 		s.queue.Add(s.cache.PodInfo(pod))
 	}
 }
@@ -119,12 +121,12 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 	switch {
 	case old.UID != pod.UID:
 		s.replacePod(old, pod)
-	case assigned(old):
+	case isAssigned(old):
 		s.updateAssignedPodInCache(old, pod)
-	case assigned(pod): // the pod was just bound, so it is new to the cache
+	case isAssigned(pod): // the pod was just bound, so it is new to the cache
 		s.addAssignedPodToCache(pod)
 		s.queue.Delete(pod.UID)
-	case responsible(old):
+	case isResponsibleFor(old):
 		s.updatePodInSchedulingQueue(old, pod)
 	}
 }
@@ -134,8 +136,8 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 // only if both pods have a node, except for v1.19 to v1.23, which compare UIDs.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
 	minor := s.features.Minor
-	if assigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
-		(minor >= 35 || assigned(pod) && (minor < 19 || minor > 23)) {
+	if isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
+		(minor >= 35 || isAssigned(pod) && (minor < 19 || minor > 23)) {
 		status := 1
 		if minor < 19 { // the exit status of klog.Fatalf
 			status = 255
@@ -149,23 +151,23 @@ func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
 }
 
 func (s *Scheduler) deletePod(pod *corev1.Pod) {
-	delete(s.told, pod.UID)
+	delete(s.lastFailureMessage, pod.UID)
 	switch {
-	case assigned(pod):
+	case isAssigned(pod):
 		s.cache.RemovePod(pod.UID)
-		s.move(assignedPodDelete(pod))
-	case responsible(pod):
+		s.requeueOnChange(assignedPodDelete(pod))
+	case isResponsibleFor(pod):
 		s.queue.Delete(pod.UID)
 		if s.cache.IsAssumed(pod.UID) {
 			s.forgetDeletedPod(pod)
-		} else if pod.Status.NominatedNodeName != "" && s.features.NominationsWake { // the space reserved by the nomination is free for other pods again
+		} else if pod.Status.NominatedNodeName != "" && s.features.RequeueOnNominationLoss { // the space reserved by the nomination is free for other pods again
 			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDelete(pod), lowerOrEqualPriority(pod))
 		}
 	}
 }
 
 func assignedPodDelete(pod *corev1.Pod) fwk.Change {
-	return fwk.Change{Event: event(fwk.AssignedPod, fwk.Delete), OldPod: pod}
+	return fwk.Change{Event: clusterEvent(fwk.AssignedPod, fwk.Delete), OldPod: pod}
 }
 
 func lowerOrEqualPriority(than *corev1.Pod) queue.PreEnqueueCheck {
@@ -175,22 +177,22 @@ func lowerOrEqualPriority(than *corev1.Pod) queue.PreEnqueueCheck {
 // forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the
 // place is released only when the binding fails.
 func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
-	if !s.features.AssumedDeletionFrees {
+	if !s.features.ForgetDeletedAssumedPods {
 		return
 	}
 	freed := pod.DeepCopy()
 	freed.Spec.NodeName = s.cache.AssumedNode(pod.UID)
 	s.cache.ForgetPod(pod.UID)
-	s.move(assignedPodDelete(freed))
+	s.requeueOnChange(assignedPodDelete(freed))
 }
 
 func (s *Scheduler) addAssignedPodToCache(pod *corev1.Pod) {
-	delete(s.told, pod.UID)
+	delete(s.lastFailureMessage, pod.UID)
 	s.cache.AddPod(pod)
-	s.tellOfAssigned(fwk.Change{Event: event(fwk.AssignedPod, fwk.Add), NewPod: pod})
+	s.notifyAssignedPodChange(fwk.Change{Event: clusterEvent(fwk.AssignedPod, fwk.Add), NewPod: pod})
 }
 
-func (s *Scheduler) tellOfAssigned(change fwk.Change) {
+func (s *Scheduler) notifyAssignedPodChange(change fwk.Change) {
 	if s.queue.Idle() {
 		return
 	}
@@ -211,7 +213,7 @@ func (s *Scheduler) updateAssignedPodInCache(old, pod *corev1.Pod) {
 		return
 	}
 	for _, happened := range fwk.PodSchedulingPropertiesChange(old, pod) {
-		s.tellOfAssigned(fwk.Change{Event: happened, OldPod: old, NewPod: pod})
+		s.notifyAssignedPodChange(fwk.Change{Event: happened, OldPod: old, NewPod: pod})
 	}
 }
 
@@ -227,7 +229,7 @@ func (s *Scheduler) updatePodInSchedulingQueue(old, pod *corev1.Pod) {
 	}
 	s.queue.Update(old, s.cache.PodInfo(pod))
 	was := old.Status.NominatedNodeName
-	if was != "" && was != pod.Status.NominatedNodeName && s.features.NominationsWake {
+	if was != "" && was != pod.Status.NominatedNodeName && s.features.RequeueOnNominationLoss {
 		s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDelete(old), lowerOrEqualPriority(old))
 	}
 }

@@ -6,4 +6,4 @@ import (
 )
 
 // FlagSet returns the kube-scheduler flags of a release, for validating flag values before a run.
-func FlagSet(release *api.Release) *controlplane.Flags { return newFlags(release).set(release) }
+func FlagSet(release *api.Release) *controlplane.Flags { return newFlags(release).flagSet(release) }

@@ -22,7 +22,7 @@ import (
 // securePort is the default port of the health endpoints (pkg/scheduler/apis/config DefaultKubeSchedulerPort).
 const securePort = 10259
 
-// insecurePort is the additional default health port of older releases (K@1.16:pkg/master/ports InsecureSchedulerPort).
+// insecurePort is the additional default health port of older releases (v1.16 pkg/master/ports InsecureSchedulerPort).
 const insecurePort = 10251
 
 type flags struct {
@@ -49,19 +49,19 @@ func (v *View) Pending() (active, backoff, unschedulable int) { return v.Schedul
 // Flags returns the names of a release's kube-scheduler flags: those that are modeled, and those that are accepted but
 // ignored.
 func Flags(release *api.Release) (modelled, accepted []string) {
-	return newFlags(release).set(release).Names()
+	return newFlags(release).flagSet(release).Names()
 }
 
 func newFlags(release *api.Release) *flags {
 	f := &flags{Options: defaultOptions(fwk.FeaturesOf(release)), port: securePort,
 		leaderElection: controlplane.DefaultLeaderElection("kube-scheduler", release)}
-	f.leaderElection.ReleaseOnCancel = release.SchedulerTermExits
+	f.leaderElection.ReleaseOnCancel = release.SchedulerHandlesSIGTERM
 	f.leaderElection.Reporter = defaultSchedulerName
 	return f
 }
 
 // flagSet returns the release's flag set, bound to f (cmd/kube-scheduler/app/options, v1.36).
-func (f *flags) set(release *api.Release) *controlplane.Flags {
+func (f *flags) flagSet(release *api.Release) *controlplane.Flags {
 	set := controlplane.NewFlags("kube-scheduler")
 	set.StringVar(&f.kubeconfig, "kubeconfig", "", "")
 	set.StringVar(&f.master, "master", "", "")
@@ -115,7 +115,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 		return
 	}
 	f := newFlags(release)
-	if !f.set(release).ParseOrExit(p, argv) {
+	if !f.flagSet(release).ParseOrExit(p, argv) {
 		return
 	}
 	config, err := f.complete(p)
@@ -146,7 +146,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	p.Publish(view)
 	run := p.Scope().Child("run")
-	if release.SchedulerTermExits {
+	if release.SchedulerHandlesSIGTERM {
 		p.OnTerm(func() {
 			p.OnTerm(func() { p.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
 			terminate(p, run, view)
@@ -163,7 +163,7 @@ func Main(p *hardware.Process, argv []string, version string) {
 			view.Scheduler.Run(proc)
 		}
 		view.Elector.Run(proc, view.Scheduler.Run)
-		p.Exit(release.SchedulerLostExit.Code, release.SchedulerLostExit.Why)
+		p.Exit(release.SchedulerLostExit.Code, release.SchedulerLostExit.Message)
 	})
 }
 

@@ -17,16 +17,16 @@ import (
 )
 
 // processFixture is a test datacenter with one API server and machines that run kube-scheduler as a process.
-type control struct {
-	*world
+type processFixture struct {
+	*fixture
 	dc  *hardware.Datacenter
 	api *hardware.Process
 }
 
-func newControl(t *testing.T, seed uint64, schedulers ...string) *control {
+func newProcessFixture(t *testing.T, seed uint64, schedulers ...string) *processFixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	c := &control{world: &world{t: t, kernel: k, server: fakeapi.New(k)},
+	c := &processFixture{fixture: &fixture{t: t, kernel: k, server: fakeapi.New(k)},
 		dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond})}
 	lb := c.dc.AddMachine(hardware.MachineSpec{Name: "lb-1"})
 	lb.PowerOn()
@@ -37,13 +37,13 @@ func newControl(t *testing.T, seed uint64, schedulers ...string) *control {
 		m.Disk().WriteFileSync("/etc/kubernetes/scheduler.conf",
 			controlplane.Kubeconfig("https://lb-1:6443", "system:kube-scheduler"))
 	}
-	c.put(node("worker-1", "a"))
+	c.put(makeNode("worker-1", "a"))
 	return c
 }
 
 // serve serves the fake API server over the simulated network.
-func (c *control) serve(p *hardware.Process) {
-	client := &binder{c.server.Client(p.Scope()), c.world}
+func (c *processFixture) serve(p *hardware.Process) {
+	client := &bindingClient{c.server.Client(p.Scope()), c.fixture}
 	_, err := p.Serve(6443, func(call *hardware.Call) {
 		r := call.Request.(*api.Request)
 		if r.Verb == api.Watch {
@@ -67,7 +67,7 @@ func (c *control) serve(p *hardware.Process) {
 	require.NoError(c.t, err)
 }
 
-func (c *control) start(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
+func (c *processFixture) start(machine, version string, args ...string) (p *hardware.Process, ended *hardware.ExitStatus) {
 	argv := append([]string{"--kubeconfig=/etc/kubernetes/scheduler.conf", "--leader-elect=true"}, args...)
 	p = c.dc.Machine(machine).Start("kube-scheduler", func(p *hardware.Process) { Main(p, argv, version) })
 	ended = &hardware.ExitStatus{Code: -100}
@@ -75,7 +75,7 @@ func (c *control) start(machine, version string, args ...string) (p *hardware.Pr
 	return p, ended
 }
 
-func (c *control) holder() string {
+func (c *processFixture) holder() string {
 	lease, ok := c.server.Get(api.Leases, "kube-system", "kube-scheduler").(*coordinationv1.Lease)
 	if !ok || lease.Spec.HolderIdentity == nil {
 		return ""
@@ -83,32 +83,32 @@ func (c *control) holder() string {
 	return *lease.Spec.HolderIdentity
 }
 
-func leads(p *hardware.Process) bool {
+func isLeading(p *hardware.Process) bool {
 	view, ok := p.View().(*View)
 	return ok && view.IsLeader()
 }
 
-func TestSIGTERMHandsTheLeaseOver(t *testing.T) {
-	c := newControl(t, 1, "cp-1", "cp-2")
+func TestSIGTERMReleasesLease(t *testing.T) {
+	c := newProcessFixture(t, 1, "cp-1", "cp-2")
 	first, ended := c.start("cp-1", "v1.36")
 	c.run(5 * time.Second)
 	second, _ := c.start("cp-2", "v1.36")
 	c.run(10 * time.Second)
-	require.True(t, leads(first))
-	require.False(t, leads(second))
+	require.True(t, isLeading(first))
+	require.False(t, isLeading(second))
 	first.Signal(hardware.SIGTERM)
 	c.run(100 * time.Millisecond)
 	assert.Equal(t, 0, ended.Code)
 	assert.Empty(t, c.holder(), "released")
 	c.run(4400 * time.Millisecond)
-	assert.True(t, leads(second), "at its next look, at most 4.4 s later")
-	c.put(pod("web-1", 100))
+	assert.True(t, isLeading(second), "at its next look, at most 4.4 s later")
+	c.put(makePod("web-1", 100))
 	c.run(time.Second)
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"))
 }
 
 func TestSIGTERMBeforeV122KeepsTheLease(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+	c := newProcessFixture(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.21")
 	c.run(5 * time.Second)
 	p.Signal(hardware.SIGTERM)
@@ -118,8 +118,8 @@ func TestSIGTERMBeforeV122KeepsTheLease(t *testing.T) {
 }
 
 // A second signal exits immediately (apiserver pkg/server/signal.go).
-func TestASecondSIGTERMEndsTheReleaseOfTheLease(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+func TestSecondSIGTERMAbortsLeaseRelease(t *testing.T) {
+	c := newProcessFixture(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36")
 	c.run(5 * time.Second)
 	c.server.Hang = func(*api.Request) bool { return true }
@@ -131,43 +131,43 @@ func TestASecondSIGTERMEndsTheReleaseOfTheLease(t *testing.T) {
 	assert.Equal(t, 1, ended.Code)
 }
 
-// Without leader election, Run returns an error after the scheduler stops (K@1.36:cmd/kube-scheduler/app/server.go).
+// Without leader election, Run returns an error after the scheduler stops (v1.36 cmd/kube-scheduler/app/server.go).
 func TestSIGTERMWithoutLeaderElectionIsAnError(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+	c := newProcessFixture(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36", "--leader-elect=false")
 	c.run(5 * time.Second)
-	require.True(t, leads(p))
+	require.True(t, isLeading(p))
 	p.Signal(hardware.SIGTERM)
 	c.run(time.Second)
-	assert.Equal(t, hardware.ExitStatus{Code: 1, Why: "finished without leader elect"}, *ended)
+	assert.Equal(t, hardware.ExitStatus{Code: 1, Reason: "finished without leader elect"}, *ended)
 }
 
-func TestKilledSchedulersLeaseMustExpire(t *testing.T) {
-	c := newControl(t, 1, "cp-1", "cp-2")
+func TestStandbyWaitsForKilledSchedulersLeaseToExpire(t *testing.T) {
+	c := newProcessFixture(t, 1, "cp-1", "cp-2")
 	first, _ := c.start("cp-1", "v1.36")
 	c.run(5 * time.Second)
 	second, _ := c.start("cp-2", "v1.36")
 	c.run(10 * time.Second)
 	first.Signal(hardware.SIGKILL)
-	c.put(pod("web-1", 100))
+	c.put(makePod("web-1", 100))
 	c.run(12 * time.Second)
-	require.False(t, leads(second))
+	require.False(t, isLeading(second))
 	require.Empty(t, c.nodeOf("web-1"))
 	c.run(12 * time.Second)
-	assert.True(t, leads(second))
+	assert.True(t, isLeading(second))
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"), "what was created meanwhile is scheduled at once")
-	var told sim.Event
+	var scheduled sim.Event
 	for _, e := range c.kernel.Trace().Events() {
 		if e.Reason == "Scheduled" {
-			told = e
+			scheduled = e
 		}
 	}
-	lead := c.kernel.Trace().Event(c.causeNamed(told.Seq, "LeaderElection"))
+	lead := c.kernel.Trace().Event(c.findCause(scheduled.Seq, "LeaderElection"))
 	assert.Equal(t, "cp-2", lead.Machine, "it waited for a scheduler to lead")
 }
 
 // findCause follows the causes of a trace event back to the first one with the given reason.
-func (c *control) causeNamed(id sim.EventID, reason string) sim.EventID {
+func (c *processFixture) findCause(id sim.EventID, reason string) sim.EventID {
 	for id != 0 {
 		e := c.kernel.Trace().Event(id)
 		if e.Reason == reason {
@@ -181,30 +181,30 @@ func (c *control) causeNamed(id sim.EventID, reason string) sim.EventID {
 
 // If the API server hangs, the leader tries to renew for 10s and to release the Lease for another 5s, then exits with
 // status 1.
-func TestLostLeaseExitsWithOne(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+func TestLosingLeaseExitsWithStatusOne(t *testing.T) {
+	c := newProcessFixture(t, 1, "cp-1")
 	p, ended := c.start("cp-1", "v1.36")
 	c.run(5 * time.Second)
-	require.True(t, leads(p))
+	require.True(t, isLeading(p))
 	c.server.Hang = func(*api.Request) bool { return true }
 	c.run(9 * time.Second)
 	require.True(t, p.Alive())
 	c.run(10 * time.Second)
 	assert.Equal(t, 1, ended.Code)
-	assert.Equal(t, "Leaderelection lost", ended.Why)
+	assert.Equal(t, "Leaderelection lost", ended.Reason)
 }
 
 // Caches are synced before leader election starts, so a scheduler that cannot list never becomes leader.
-func TestCachesComeBeforeTheLease(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+func TestCachesSyncBeforeLeaderElection(t *testing.T) {
+	c := newProcessFixture(t, 1, "cp-1")
 	c.server.Hang = func(r *api.Request) bool { return r.Verb == api.List && r.Resource == api.StorageClasses }
 	p, _ := c.start("cp-1", "v1.36")
 	c.run(time.Minute)
-	assert.False(t, leads(p))
+	assert.False(t, isLeading(p))
 	assert.Empty(t, c.holder())
 }
 
-func TestFlagsOfScheduler(t *testing.T) {
+func TestSchedulerFlags(t *testing.T) {
 	for _, tc := range []struct {
 		version, flag, why string
 	}{
@@ -215,11 +215,11 @@ func TestFlagsOfScheduler(t *testing.T) {
 			`Error: invalid argument "many" for "--kube-api-qps" flag: strconv.ParseFloat: parsing "many": invalid syntax`},
 		{"v1.36", "--config=/none", "open /none: "},
 	} {
-		c := newControl(t, 1, "cp-1")
+		c := newProcessFixture(t, 1, "cp-1")
 		_, ended := c.start("cp-1", tc.version, tc.flag)
 		c.run(time.Second)
 		assert.Equal(t, 1, ended.Code, tc.flag)
-		assert.Contains(t, ended.Why, tc.why)
+		assert.Contains(t, ended.Reason, tc.why)
 	}
 	modelled, accepted := Flags(api.ReleaseOf(36))
 	assert.Contains(t, modelled, "leader-elect")
@@ -227,7 +227,7 @@ func TestFlagsOfScheduler(t *testing.T) {
 }
 
 func TestConfigurationFile(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+	c := newProcessFixture(t, 1, "cp-1")
 	require.NoError(t, c.dc.Machine("cp-1").Disk().WriteFileSync("/etc/kubernetes/scheduler.yaml", []byte(`
 apiVersion: kubescheduler.config.k8s.io/v1
 kind: KubeSchedulerConfiguration
@@ -238,7 +238,7 @@ podMaxBackoffSeconds: 3
 	p := c.dc.Machine("cp-1").Start("kube-scheduler", func(p *hardware.Process) {
 		Main(p, []string{"--config=/etc/kubernetes/scheduler.yaml"}, "v1.36")
 	})
-	c.put(pod("web-1", 100))
+	c.put(makePod("web-1", 100))
 	c.run(2 * time.Second)
 	assert.Equal(t, "worker-1", c.nodeOf("web-1"))
 	assert.Empty(t, c.holder())
@@ -248,16 +248,16 @@ podMaxBackoffSeconds: 3
 // The scheduler's Events use the events.k8s.io form: they have a reporting instance instead of a source, and repeats
 // form a series.
 func TestEventObjects(t *testing.T) {
-	c := newControl(t, 1, "cp-1")
+	c := newProcessFixture(t, 1, "cp-1")
 	c.start("cp-1", "v1.36")
 	c.run(5 * time.Second)
-	c.put(pod("web-1", 100))
-	c.put(pod("nowhere", 0, nodeSelector("nobody", "here")))
+	c.put(makePod("web-1", 100))
+	c.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 	c.run(time.Second)
 	for range 3 {
-		c.update(node("worker-1", "a", tainted("x", corev1.TaintEffectPreferNoSchedule)))
+		c.update(makeNode("worker-1", "a", tainted("x", corev1.TaintEffectPreferNoSchedule)))
 		c.run(12 * time.Second)
-		c.update(node("worker-1", "a"))
+		c.update(makeNode("worker-1", "a"))
 		c.run(12 * time.Second)
 	}
 	kinds := map[string]int{}

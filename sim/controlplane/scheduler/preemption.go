@@ -15,7 +15,7 @@ import (
 // scheduling cycle up to v1.32). Leaves out: pods that wait in Permit or PreBind, pod groups.
 
 // preemption tracks the in-progress deletion of a pod's victims.
-type preemption struct{ last *corev1.Pod }
+type preemption struct{ lastVictim *corev1.Pod }
 
 // preempt deletes the victims asynchronously. Up to v1.32 it does so within the scheduling cycle and returns any error.
 func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilterResult) error {
@@ -51,7 +51,7 @@ func (s *Scheduler) prepareCandidateAsync(p *sim.Proc, pod *corev1.Pod, victims 
 		return s.preemptPod(p, pod, victims[i], node)
 	})
 	if err == nil {
-		s.preempting[pod.UID].last = victims[last]
+		s.preempting[pod.UID].lastVictim = victims[last]
 		err = s.preemptPod(p, pod, victims[last], node)
 	}
 	delete(s.preempting, pod.UID)
@@ -66,10 +66,10 @@ func (s *Scheduler) isRunningPreemption(pod *corev1.Pod) bool {
 	if underway == nil {
 		return false
 	}
-	if underway.last == nil {
+	if underway.lastVictim == nil {
 		return true
 	}
-	victim, known := s.lookup(underway.last)
+	victim, known := s.lookup(underway.lastVictim)
 	return known && victim.DeletionTimestamp == nil
 }
 
@@ -97,7 +97,7 @@ func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	s.recorder.Record(record{pod: victim, kind: corev1.EventTypeNormal, reason: "Preempted", action: "Preempting",
+	s.recorder.Record(podEvent{pod: victim, eventType: corev1.EventTypeNormal, reason: "Preempted", action: "Preempting",
 		related: pod, note: s.preemptedMessage(pod, node), trace: sim.Event{Level: sim.Story, Related: api.EventName(pod),
 			Message: fmt.Sprintf("Preempted by %s/%s (priority %d) on node %s", pod.Namespace, pod.Name,
 				fwk.Priority(pod), node)}})

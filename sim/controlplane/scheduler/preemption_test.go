@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func (w *world) eventsOf(reason string) (objects []string) {
+func (w *fixture) eventsOf(reason string) (objects []string) {
 	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason == reason {
 			objects = append(objects, e.Object)
@@ -26,18 +26,18 @@ func (w *world) eventsOf(reason string) (objects []string) {
 func TestPreemptionMakesRoom(t *testing.T) {
 	for _, minor := range []int{20, 28, 31, 36} {
 		t.Run(fmt.Sprintf("v1.%d", minor), func(t *testing.T) {
-			w := newWorld(t, 1, minor)
-			w.put(node("worker-1", "a"))
-			w.put(node("worker-2", "b"))
-			w.put(pod("low-1", 3000, on("worker-1"), priority(10)))
-			w.put(pod("low-2", 3000, on("worker-2"), priority(5)))
+			w := newFixture(t, 1, minor)
+			w.put(makeNode("worker-1", "a"))
+			w.put(makeNode("worker-2", "b"))
+			w.put(makePod("low-1", 3000, onNode("worker-1"), withPriority(10)))
+			w.put(makePod("low-2", 3000, onNode("worker-2"), withPriority(5)))
 			w.run(time.Second)
-			w.put(pod("high", 3000, priority(100)))
+			w.put(makePod("high", 3000, withPriority(100)))
 			w.run(3 * time.Second)
 			assert.Equal(t, []string{"pod/default/low-2"}, w.eventsOf("Preempted"), "the least important victim")
 			require.NotNil(t, w.pod("low-2").DeletionTimestamp)
 			assert.Equal(t, "worker-2", w.pod("high").Status.NominatedNodeName)
-			w.put(pod("rival", 3000, priority(50))) // this pod must not take the space being freed
+			w.put(makePod("rival", 3000, withPriority(50))) // this pod must not take the space being freed
 			w.run(time.Second)
 			w.server.Remove(w.pod("low-2"))
 			w.run(12 * time.Second)
@@ -50,33 +50,33 @@ func TestPreemptionMakesRoom(t *testing.T) {
 }
 
 // If a pod is retried while its victim is still terminating, it preempts no additional pods.
-func TestNobodyElseIsPreemptedWhileTheFirstVictimEnds(t *testing.T) {
+func TestNoFurtherPreemptionWhileVictimTerminates(t *testing.T) {
 	for _, minor := range []int{20, 28, 36} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
-		w.put(node("worker-2", "b"))
-		w.put(pod("low-1", 3000, on("worker-1"), priority(5)))
-		w.put(pod("low-2", 3000, on("worker-2"), priority(5)))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makeNode("worker-2", "b"))
+		w.put(makePod("low-1", 3000, onNode("worker-1"), withPriority(5)))
+		w.put(makePod("low-2", 3000, onNode("worker-2"), withPriority(5)))
 		w.run(time.Second)
-		w.put(pod("high", 3000, priority(100)))
+		w.put(makePod("high", 3000, withPriority(100)))
 		w.run(3 * time.Second)
 		require.Len(t, w.eventsOf("Preempted"), 1)
-		w.put(pod("cheapest", 3000, on("worker-3"), priority(1)))
-		w.put(node("worker-3", "c"))
+		w.put(makePod("cheapest", 3000, onNode("worker-3"), withPriority(1)))
+		w.put(makeNode("worker-3", "c"))
 		w.run(15 * time.Second)
 		assert.Len(t, w.eventsOf("Preempted"), 1, "v1.%d", minor)
 	}
 }
 
 func TestPreemptionNever(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
-	w.put(pod("low", 3000, on("worker-1")))
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
+	w.put(makePod("low", 3000, onNode("worker-1")))
 	never := corev1.PreemptNever
-	w.put(pod("high", 3000, priority(100), func(p *corev1.Pod) { p.Spec.PreemptionPolicy = &never }))
+	w.put(makePod("high", 3000, withPriority(100), func(p *corev1.Pod) { p.Spec.PreemptionPolicy = &never }))
 	w.run(2 * time.Second)
 	assert.Equal(t, "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, "+
-		"preemption: not eligible due to preemptionPolicy=Never.", w.message("high"))
+		"preemption: not eligible due to preemptionPolicy=Never.", w.scheduledMessage("high"))
 	assert.Empty(t, w.eventsOf("Preempted"))
 }
 
@@ -98,31 +98,31 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 		want string
 	}{
 		{"fewest budgets broken, whatever the priority", []*corev1.Pod{
-			pod("a", 3000, on("worker-1"), priority(1), guarded), pod("b", 3000, on("worker-2"), priority(50))}, "worker-2"},
+			makePod("a", 3000, onNode("worker-1"), withPriority(1), guarded), makePod("b", 3000, onNode("worker-2"), withPriority(50))}, "worker-2"},
 		{"lowest highest priority", []*corev1.Pod{
-			pod("a", 1500, on("worker-1"), priority(9)), pod("a2", 1500, on("worker-1"), priority(1)),
-			pod("b", 1500, on("worker-2"), priority(8)), pod("b2", 1500, on("worker-2"), priority(8))}, "worker-2"},
+			makePod("a", 1500, onNode("worker-1"), withPriority(9)), makePod("a2", 1500, onNode("worker-1"), withPriority(1)),
+			makePod("b", 1500, onNode("worker-2"), withPriority(8)), makePod("b2", 1500, onNode("worker-2"), withPriority(8))}, "worker-2"},
 		{"lowest sum of priorities", []*corev1.Pod{
-			pod("a", 2000, on("worker-1"), priority(8)), pod("a2", 2000, on("worker-1"), priority(7)),
-			pod("b", 2000, on("worker-2"), priority(8)), pod("b2", 2000, on("worker-2"), priority(6))}, "worker-2"},
+			makePod("a", 2000, onNode("worker-1"), withPriority(8)), makePod("a2", 2000, onNode("worker-1"), withPriority(7)),
+			makePod("b", 2000, onNode("worker-2"), withPriority(8)), makePod("b2", 2000, onNode("worker-2"), withPriority(6))}, "worker-2"},
 		{"fewest victims", []*corev1.Pod{
-			pod("a", 1500, on("worker-1"), priority(8)), pod("a2", 1500, on("worker-1"), priority(8)),
-			pod("b", 3000, on("worker-2"), priority(8))}, "worker-2"},
+			makePod("a", 1500, onNode("worker-1"), withPriority(8)), makePod("a2", 1500, onNode("worker-1"), withPriority(8)),
+			makePod("b", 3000, onNode("worker-2"), withPriority(8))}, "worker-2"},
 		{"latest start", []*corev1.Pod{
-			pod("a", 3000, on("worker-1"), priority(8), started(10)),
-			pod("b", 3000, on("worker-2"), priority(8), started(20))}, "worker-2"},
+			makePod("a", 3000, onNode("worker-1"), withPriority(8), started(10)),
+			makePod("b", 3000, onNode("worker-2"), withPriority(8), started(20))}, "worker-2"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			for seed := range uint64(5) { // the first candidate node is chosen at random
-				w := newWorld(t, seed, 36)
+				w := newFixture(t, seed, 36)
 				w.put(budget.DeepCopy())
-				w.put(node("worker-1", "a"))
-				w.put(node("worker-2", "b"))
+				w.put(makeNode("worker-1", "a"))
+				w.put(makeNode("worker-2", "b"))
 				for _, p := range tc.pods {
 					w.put(p.DeepCopy())
 				}
 				w.run(time.Second)
-				w.put(pod("high", 3500, priority(100)))
+				w.put(makePod("high", 3500, withPriority(100)))
 				w.run(time.Second)
 				assert.Equal(t, tc.want, w.pod("high").Status.NominatedNodeName, "seed %d", seed)
 			}
@@ -131,34 +131,34 @@ func TestPreemptionChoosesTheNode(t *testing.T) {
 }
 
 // Up to v1.31, a victim whose PDB is violated determines its node's rank, even if other victims have a higher priority.
-func TestVictimsOfBrokenBudgetsStoodFirst(t *testing.T) {
+func TestPDBViolatingVictimRanksNodeUpToV131(t *testing.T) {
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
 	guarded := func(p *corev1.Pod) { p.Labels = map[string]string{"app": "guarded"} }
 	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} { // any order: each release runs in its own simulation
-		w := newWorld(t, 1, minor)
+		w := newFixture(t, 1, minor)
 		w.put(budget.DeepCopy())
-		w.put(node("worker-1", "a"))
-		w.put(node("worker-2", "b"))
-		w.put(pod("a", 1500, on("worker-1"), priority(1), guarded))
-		w.put(pod("a2", 1500, on("worker-1"), priority(50)))
-		w.put(pod("b", 3000, on("worker-2"), priority(10), guarded))
+		w.put(makeNode("worker-1", "a"))
+		w.put(makeNode("worker-2", "b"))
+		w.put(makePod("a", 1500, onNode("worker-1"), withPriority(1), guarded))
+		w.put(makePod("a2", 1500, onNode("worker-1"), withPriority(50)))
+		w.put(makePod("b", 3000, onNode("worker-2"), withPriority(10), guarded))
 		w.run(time.Second)
-		w.put(pod("high", 3500, priority(100)))
+		w.put(makePod("high", 3500, withPriority(100)))
 		w.run(time.Second)
 		assert.Equal(t, want, w.pod("high").Status.NominatedNodeName, "v1.%d", minor)
 	}
 }
 
 // Preemption spares as many pods as possible, starting with the highest priority.
-func TestPreemptionSparesTheImportant(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
+func TestPreemptionSparesHigherPriorityPods(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
 	for _, p := range []int32{1, 5, 9} {
-		w.put(pod(fmt.Sprintf("prio-%d", p), 1000, on("worker-1"), priority(p)))
+		w.put(makePod(fmt.Sprintf("prio-%d", p), 1000, onNode("worker-1"), withPriority(p)))
 	}
 	w.run(time.Second)
-	w.put(pod("high", 2000, priority(100)))
+	w.put(makePod("high", 2000, withPriority(100)))
 	w.run(time.Second)
 	assert.Equal(t, []string{"pod/default/prio-1"}, w.eventsOf("Preempted"))
 }

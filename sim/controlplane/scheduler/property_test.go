@@ -16,13 +16,13 @@ import (
 
 // For any sequence of node and pod changes: no pod is bound to a node that the scheduler sees as cordoned, tainted or
 // full; the cache's totals match its pods; and every pod that fits is eventually scheduled.
-func TestNeverBindsWhereAFilterRefuses(t *testing.T) {
+func TestNeverBindsToNodeThatFailsAFilter(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		minor := rapid.SampledFrom([]int{20, 24, 31, 32, 36}).Draw(r, "minor")
-		w := newWorld(t, rapid.Uint64().Draw(r, "seed"), minor)
+		w := newFixture(t, rapid.Uint64().Draw(r, "seed"), minor)
 		defer w.kernel.Close()
-		m := &machine{w: w, pods: 0}
-		w.deciding = func(name string) { m.checkBinding(r, name) }
+		m := &stateMachine{fixture: w, pods: 0}
+		w.onBind = func(name string) { m.checkBinding(r, name) }
 		r.Repeat(map[string]func(*rapid.T){
 			"node":   m.changeNode,
 			"pod":    m.addPod,
@@ -35,35 +35,35 @@ func TestNeverBindsWhereAFilterRefuses(t *testing.T) {
 		w.run(10 * time.Second)
 		m.checkCache(r)
 		w.run(7 * time.Minute) // let the periodic flush retry any pod that missed an event
-		m.checkNobodyIsForgotten(r)
+		m.checkNoSchedulablePodIsPending(r)
 	})
 }
 
-type machine struct {
-	w    *world
-	pods int
+type stateMachine struct {
+	fixture *fixture
+	pods    int
 }
 
-func (m *machine) changeNode(r *rapid.T) {
+func (m *stateMachine) changeNode(r *rapid.T) {
 	name := fmt.Sprintf("worker-%d", rapid.IntRange(1, 4).Draw(r, "node"))
-	n := node(name, rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone"))
+	n := makeNode(name, rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone"))
 	switch rapid.IntRange(0, 3).Draw(r, "state") {
 	case 1:
 		cordoned(n)
 	case 2:
 		tainted("example.com/broken", corev1.TaintEffectNoExecute)(n)
 	case 3:
-		if old := m.w.server.Get(api.Nodes, "", name); old != nil {
-			m.w.server.Remove(old)
+		if old := m.fixture.server.Get(api.Nodes, "", name); old != nil {
+			m.fixture.server.Remove(old)
 		}
 		return
 	}
-	m.w.put(n)
+	m.fixture.put(n)
 }
 
-func (m *machine) addPod(r *rapid.T) {
+func (m *stateMachine) addPod(r *rapid.T) {
 	m.pods++
-	p := pod(fmt.Sprintf("web-%d", m.pods), rapid.SampledFrom([]int64{0, 500, 1500, 3500}).Draw(r, "cpu"))
+	p := makePod(fmt.Sprintf("web-%d", m.pods), rapid.SampledFrom([]int64{0, 500, 1500, 3500}).Draw(r, "cpu"))
 	switch rapid.IntRange(0, 4).Draw(r, "wish") {
 	case 1:
 		p.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
@@ -78,22 +78,22 @@ func (m *machine) addPod(r *rapid.T) {
 	case 4:
 		p.Spec.NodeSelector = map[string]string{corev1.LabelTopologyZone: "a"}
 	}
-	m.w.put(p)
+	m.fixture.put(p)
 }
 
-func (m *machine) deletePod(r *rapid.T) {
+func (m *stateMachine) deletePod(r *rapid.T) {
 	if m.pods == 0 {
 		return
 	}
 	name := fmt.Sprintf("web-%d", rapid.IntRange(1, m.pods).Draw(r, "pod"))
-	if p := m.w.pod(name); p != nil {
-		m.w.server.Remove(p)
+	if p := m.fixture.pod(name); p != nil {
+		m.fixture.server.Remove(p)
 	}
 }
 
 // checkBinding verifies a scheduling decision at the moment it is made.
-func (m *machine) checkBinding(r *rapid.T, name string) {
-	s := m.w.s
+func (m *stateMachine) checkBinding(r *rapid.T, name string) {
+	s := m.fixture.sched
 	p, _ := s.informers.pods.Named("default", name)
 	on := s.cache.Node(s.cache.AssumedNode(p.UID))
 	require.NotNil(r, on, "%s goes to a node that is not known", name)
@@ -107,8 +107,8 @@ func (m *machine) checkBinding(r *rapid.T, name string) {
 }
 
 // checkCache verifies that each node's cached totals match its pods.
-func (m *machine) checkCache(r *rapid.T) {
-	s := m.w.s
+func (m *stateMachine) checkCache(r *rapid.T) {
+	s := m.fixture.sched
 	counted := s.cache.CountPods("default", fwk.Selector{Text: "app=web",
 		Match: func(l map[string]string) bool { return l["app"] == "web" }})
 	for _, n := range s.cache.Nodes() {
@@ -121,14 +121,14 @@ func (m *machine) checkCache(r *rapid.T) {
 	}
 }
 
-func (m *machine) checkNobodyIsForgotten(r *rapid.T) {
-	s := m.w.s
-	for _, obj := range m.w.server.List(api.Pods) {
+func (m *stateMachine) checkNoSchedulablePodIsPending(r *rapid.T) {
+	s := m.fixture.sched
+	for _, obj := range m.fixture.server.List(api.Pods) {
 		p := obj.(*corev1.Pod)
 		if p.Spec.NodeName != "" {
 			continue
 		}
-		require.True(r, s.queue.Holds(p.UID), "%s is in no queue", p.Name)
+		require.True(r, s.queue.Has(p.UID), "%s is in no queue", p.Name)
 		state := &fwk.CycleState{}
 		info := fwk.NewPodInfo(p, s.features, nil)
 		if _, _, status := s.framework.RunPreFilterPlugins(state, info); status != nil {

@@ -28,14 +28,14 @@ const (
 )
 
 // podEvent is an Event that the scheduler records about a pod.
-type record struct {
-	pod     *corev1.Pod
-	kind    string // corev1.EventTypeNormal or corev1.EventTypeWarning
-	reason  string
-	action  string
-	note    string
-	related *corev1.Pod
-	trace   sim.Event // the trace event; Record fills in Reason, Object and an empty Message
+type podEvent struct {
+	pod       *corev1.Pod
+	eventType string // corev1.EventTypeNormal or corev1.EventTypeWarning
+	reason    string
+	action    string
+	note      string
+	related   *corev1.Pod
+	trace     sim.Event // the trace event; Record fills in Reason, Object and an empty Message
 }
 
 // eventRecorder writes Kubernetes Events and trace events. It never blocks.
@@ -51,7 +51,7 @@ type eventRecorder struct {
 	cache map[recordKey]*corev1.Event
 	order []recordKey // the keys of cache, oldest first
 
-	writes sim.Spares[eventWrite]
+	writes sim.FreeList[eventWrite]
 }
 
 type recordKey struct {
@@ -65,16 +65,16 @@ func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 		instance: defaultSchedulerName + "-" + s.options.Host, now: s.now,
 		started: s.now(), cache: map[recordKey]*corev1.Event{}}
 	if s.features.Minor < 19 {
-		r.legacy = controlplane.NewRecorder(client, defaultSchedulerName).On("", s.now)
+		r.legacy = controlplane.NewRecorder(client, defaultSchedulerName).WithHost("", s.now)
 	}
 	return r
 }
 
 // Record emits the trace event, sends the Kubernetes Event and returns the trace event's ID. It does not change the
 // current cause.
-func (r *eventRecorder) Record(e record) sim.EventID {
+func (r *eventRecorder) Record(e podEvent) sim.EventID {
 	if r.legacy != nil {
-		return r.legacy.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.kind, Reason: e.reason,
+		return r.legacy.Record(controlplane.Event{Resource: api.Pods, Object: e.pod, Type: e.eventType, Reason: e.reason,
 			Message: e.note, Trace: e.trace})
 	}
 	e.trace.Reason, e.trace.Object = e.reason, api.ResourceEventName(api.Pods, e.pod.Namespace, e.pod.Name)
@@ -89,16 +89,16 @@ func (r *eventRecorder) Record(e record) sim.EventID {
 	return id
 }
 
-func (r *eventRecorder) recordToSink(e *record) {
+func (r *eventRecorder) recordToSink(e *podEvent) {
 	now := r.now()
 	r.finishSeries(now)
-	key := recordKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.kind, reason: e.reason}
+	key := recordKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.eventType, reason: e.reason}
 	if e.related != nil {
 		key.related = string(e.related.UID)
 	}
 	known := r.cache[key]
-	if known == nil || r.finished(known, now) {
-		event := r.event(e, now)
+	if known == nil || r.isFinished(known, now) {
+		event := r.newEvent(e, now)
 		r.cache[key] = event
 		r.order = append(r.order, key)
 		r.create(event, 0)
@@ -113,12 +113,12 @@ func (r *eventRecorder) recordToSink(e *record) {
 	r.sendSeries(known)
 }
 
-func (r *eventRecorder) event(e *record, now time.Time) *corev1.Event {
+func (r *eventRecorder) newEvent(e *podEvent, now time.Time) *corev1.Event {
 	event := &corev1.Event{
 		ObjectMeta: metav1.ObjectMeta{Namespace: e.pod.Namespace,
 			Name: e.pod.Name + "." + strconv.FormatInt(now.UnixNano(), 16)},
 		EventTime: metav1.NewMicroTime(now), InvolvedObject: podReference(e.pod),
-		Type: e.kind, Reason: e.reason, Action: e.action, Message: e.note,
+		Type: e.eventType, Reason: e.reason, Action: e.action, Message: e.note,
 		ReportingController: defaultSchedulerName, ReportingInstance: r.instance,
 	}
 	if e.related != nil {
@@ -136,7 +136,7 @@ func podReference(pod *corev1.Pod) corev1.ObjectReference {
 func (r *eventRecorder) sendSeries(event *corev1.Event) {
 	patch := fmt.Appendf(nil, `{"series":{"count":%d,"lastObservedTime":%q}}`, event.Series.Count,
 		event.Series.LastObservedTime.UTC().Format(metav1.RFC3339Micro))
-	w := r.writes.Take()
+	w := r.writes.Get()
 	w.event, w.request = event, api.Request{Verb: api.Patch, Resource: api.Events, Namespace: event.Namespace,
 		Name: event.Name, PatchType: types.StrategicMergePatchType, Patch: patch}
 	r.send(w)
@@ -144,7 +144,7 @@ func (r *eventRecorder) sendSeries(event *corev1.Event) {
 
 // isFinished reports whether event had not been repeated for 6 minutes at upstream's last cleanup, which runs every 6
 // minutes.
-func (r *eventRecorder) finished(event *corev1.Event, now time.Time) bool {
+func (r *eventRecorder) isFinished(event *corev1.Event, now time.Time) bool {
 	last := event.EventTime.Time
 	if event.Series != nil {
 		last = event.Series.LastObservedTime.Time
@@ -159,7 +159,7 @@ func (r *eventRecorder) finishSeries(now time.Time) {
 	for len(r.order) > 0 {
 		event := r.cache[r.order[0]]
 		if event != nil {
-			if !r.finished(event, now) {
+			if !r.isFinished(event, now) {
 				return
 			}
 			if event.Series != nil && event.Series.Count > 2 {
@@ -182,7 +182,7 @@ type eventWrite struct {
 
 // create sends a request to create a snapshot of event.
 func (r *eventRecorder) create(event *corev1.Event, tries int) {
-	w := r.writes.Take()
+	w := r.writes.Get()
 	w.event, w.tries = event, tries
 	w.object = *event
 	if event.Series != nil { // copy the series, because the cached one keeps changing
@@ -197,14 +197,14 @@ func (r *eventRecorder) create(event *corev1.Event, tries int) {
 // send sends the request, and retries if it gets no response.
 func (r *eventRecorder) send(w *eventWrite) {
 	w.tries++
-	r.client.Start(&w.request, func(_ *api.Response, err error) { r.sent(w, err) })
+	r.client.Start(&w.request, func(_ *api.Response, err error) { r.handleResult(w, err) })
 }
 
-func (r *eventRecorder) sent(w *eventWrite, err error) {
+func (r *eventRecorder) handleResult(w *eventWrite, err error) {
 	var status apierrors.APIStatus
 	switch {
 	case err == nil:
-		r.writes.Give(w)
+		r.writes.Put(w)
 	case w.request.Verb == api.Patch && apierrors.IsNotFound(err):
 		r.create(w.event, w.tries-1)
 	case errors.As(err, &status), w.tries >= recordTries: // drop the Event: it was rejected or is out of retries

@@ -15,7 +15,7 @@ import (
 )
 
 // pinnedTo pins a pod to node by node affinity, as the DaemonSet controller does.
-func daemon(node string) func(*corev1.Pod) {
+func pinnedTo(node string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 			RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{
@@ -25,11 +25,11 @@ func daemon(node string) func(*corev1.Pod) {
 }
 
 // The expected messages follow FitError.Error, the filters and the preemption code of each release.
-func TestFailedSchedulingThroughTheReleases(t *testing.T) {
+func TestFailedSchedulingMessageByRelease(t *testing.T) {
 	const cp = "{node-role.kubernetes.io/control-plane: }"
-	big := pod("big", 3000, priority(7))
-	agent := pod("agent", 3000, daemon("worker-1"))
-	nowhere := pod("nowhere", 3000, nodeSelector("nobody", "here"))
+	big := makePod("big", 3000, withPriority(7))
+	agent := makePod("agent", 3000, pinnedTo("worker-1"))
+	nowhere := makePod("nowhere", 3000, withNodeSelector("nobody", "here"))
 	for _, tc := range []struct {
 		minor int
 		pod   *corev1.Pod
@@ -57,19 +57,19 @@ func TestFailedSchedulingThroughTheReleases(t *testing.T) {
 			"affinity/selector. no new claims to deallocate, preemption: 0/5 nodes are available: " +
 			"5 Preemption is not helpful for scheduling."},
 	} {
-		w := newWorld(t, 1, tc.minor)
-		w.course()
+		w := newFixture(t, 1, tc.minor)
+		w.addRecordedCluster()
 		for i := range 4 {
-			w.put(pod(fmt.Sprintf("there-%d", i), 2000, on(fmt.Sprintf("worker-%d", i+1)), priority(7)))
+			w.put(makePod(fmt.Sprintf("there-%d", i), 2000, onNode(fmt.Sprintf("worker-%d", i+1)), withPriority(7)))
 		}
 		p := tc.pod.DeepCopy()
 		w.put(p)
 		w.run(5 * time.Second)
-		assert.Equal(t, tc.want, w.message(p.Name), "v1.%d", tc.minor)
+		assert.Equal(t, tc.want, w.scheduledMessage(p.Name), "v1.%d", tc.minor)
 	}
 }
 
-func TestPreemptedThroughTheReleases(t *testing.T) {
+func TestPreemptedMessageByRelease(t *testing.T) {
 	for minor, want := range map[int]struct{ text, condition string }{ // any order: each release runs in its own simulation
 		15: {"by default/high on node worker-1", ""},
 		16: {"Preempted by default/high on node worker-1", ""},
@@ -78,13 +78,13 @@ func TestPreemptedThroughTheReleases(t *testing.T) {
 		29: {"Preempted by pod uid-4 on node worker-1", "PreemptionByScheduler"},
 		36: {"Preempted by pod uid-4 on node worker-1", "PreemptionByScheduler"},
 	} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
-		w.put(pod("low", 3000, on("worker-1")))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makePod("low", 3000, onNode("worker-1")))
 		w.run(time.Second)
-		w.put(pod("high", 3000, priority(100)))
+		w.put(makePod("high", 3000, withPriority(100)))
 		w.run(2 * time.Second)
-		assert.Equal(t, []string{want.text}, w.texts("Preempted"), "v1.%d", minor)
+		assert.Equal(t, []string{want.text}, w.eventMessages("Preempted"), "v1.%d", minor)
 		reason := ""
 		for _, c := range w.pod("low").Status.Conditions {
 			if c.Type == corev1.DisruptionTarget {
@@ -96,7 +96,7 @@ func TestPreemptedThroughTheReleases(t *testing.T) {
 }
 
 // eventMessages returns the messages of the Events with the given reason.
-func (w *world) texts(reason string) (texts []string) {
+func (w *fixture) eventMessages(reason string) (texts []string) {
 	for _, obj := range w.server.List(api.Events) {
 		if e := obj.(*corev1.Event); e.Reason == reason {
 			texts = append(texts, e.Message)
@@ -105,53 +105,53 @@ func (w *world) texts(reason string) (texts []string) {
 	return texts
 }
 
-func TestBindingFailureThroughTheReleases(t *testing.T) {
+func TestBindingFailureMessageByRelease(t *testing.T) {
 	for minor, want := range map[int]struct{ reason, message string }{ // any order: each release runs in its own simulation
 		13: {"BindingRejected", "Binding rejected: no"},
 		19: {"SchedulerError", "Binding rejected: no"},
 		25: {"SchedulerError", `binding rejected: running Bind plugin "DefaultBinder": no`},
 		26: {"SchedulerError", `running Bind plugin "DefaultBinder": no`},
 	} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
 		w.bindError = func(string) error { return errors.New("no") }
-		w.put(pod("web-1", 100))
+		w.put(makePod("web-1", 100))
 		w.run(500 * time.Millisecond)
-		assert.Equal(t, want.message, w.message("web-1"), "v1.%d", minor)
+		assert.Equal(t, want.message, w.scheduledMessage("web-1"), "v1.%d", minor)
 		assert.Equal(t, want.reason, w.pod("web-1").Status.Conditions[0].Reason, "v1.%d", minor)
 	}
 }
 
 // Up to v1.13, every node status update requeues unschedulable pods, and there is no periodic flush. Later releases add
 // backoff and a flush.
-func TestHeartbeatsWokePodsUpToV113(t *testing.T) {
+func TestHeartbeatsRequeuePodsUpToV113(t *testing.T) {
 	attempts := func(minor int) int {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
-		w.put(pod("nowhere", 0, nodeSelector("nobody", "here")))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 		for i := range 5 {
 			w.run(10 * time.Second)
-			w.put(node("worker-1", "a", func(n *corev1.Node) {
+			w.put(makeNode("worker-1", "a", func(n *corev1.Node) {
 				n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue,
 					LastHeartbeatTime: metav1.Unix(int64(i), 0)}}
 			}))
 		}
 		w.run(5 * time.Second)
-		return w.later("nowhere")
+		return w.countRetries("nowhere")
 	}
 	assert.Equal(t, 5, attempts(13))
 	assert.Equal(t, 1, attempts(14), "the condition is new once")
 
-	quiet := newWorld(t, 1, 13)
-	quiet.put(node("worker-1", "a"))
-	quiet.put(pod("nowhere", 0, nodeSelector("nobody", "here")))
+	quiet := newFixture(t, 1, 13)
+	quiet.put(makeNode("worker-1", "a"))
+	quiet.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 	quiet.run(20 * time.Minute)
-	assert.Zero(t, quiet.later("nowhere"), "no flush")
+	assert.Zero(t, quiet.countRetries("nowhere"), "no flush")
 }
 
 // countRetries returns how many scheduling attempts of a pod failed after the first second.
-func (w *world) later(name string) (n int) {
-	for _, at := range w.attempts(name) {
+func (w *fixture) countRetries(name string) (n int) {
+	for _, at := range w.failureTimes(name) {
 		if at > 1 {
 			n++
 		}
@@ -161,10 +161,10 @@ func (w *world) later(name string) (n int) {
 
 // After a binding error, a pod needs a cluster event to be retried up to v1.27. Since v1.28, it is retried when its
 // backoff expires. Up to v1.18, the scheduler first rereads the pod from the API server.
-func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
+func TestBindingErrorsAreRetriedWithoutEventSinceV128(t *testing.T) {
 	retried := func(minor int) bool {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
 		failures := 0
 		w.bindError = func(string) error {
 			failures++
@@ -173,7 +173,7 @@ func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
 			}
 			return nil
 		}
-		w.put(pod("web-1", 100))
+		w.put(makePod("web-1", 100))
 		w.run(40 * time.Second)
 		return w.nodeOf("web-1") == "worker-1"
 	}
@@ -184,38 +184,38 @@ func TestBindingErrorsAreRetriedByThemselvesFromV128(t *testing.T) {
 
 // Since v1.31, a pod rejected by spread constraints is requeued when a pod in its namespace is assigned. Before that,
 // it waits for the periodic flush.
-func TestPlacedPodsWakeThoseThatSpreadRefusedFromV131(t *testing.T) {
+func TestAssignedPodRequeuesSpreadRejectedPodsSinceV131(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
 		woken bool
 	}{{30, false}, {31, true}, {32, true}} {
-		w := newWorld(t, 1, tc.minor)
-		w.put(node("worker-1", "a"))
-		w.put(node("worker-2", "b", cordoned))
-		w.put(pod("there", 100, on("worker-1")))
-		w.put(pod("web-1", 100, func(p *corev1.Pod) {
+		w := newFixture(t, 1, tc.minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makeNode("worker-2", "b", cordoned))
+		w.put(makePod("there", 100, onNode("worker-1")))
+		w.put(makePod("web-1", 100, func(p *corev1.Pod) {
 			p.Spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 1,
 				TopologyKey: corev1.LabelHostname, WhenUnsatisfiable: corev1.DoNotSchedule,
 				LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}}}
 		}))
 		w.run(15 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.put(pod("forced", 100, on("worker-2")))
+		w.put(makePod("forced", 100, onNode("worker-2")))
 		w.run(15 * time.Second)
 		assert.Equal(t, tc.woken, w.nodeOf("web-1") == "worker-1", "v1.%d", tc.minor)
 	}
 }
 
 // Up to v1.15, ties between nodes are broken round-robin. v1.11 first sorts them by name in descending order.
-func TestEqualNodesTookTurns(t *testing.T) {
+func TestTiesAreBrokenRoundRobinUpToV115(t *testing.T) {
 	order := func(minor int) []string {
-		w := newWorld(t, 1, minor)
+		w := newFixture(t, 1, minor)
 		for _, name := range []string{"a", "b", "c", "d"} {
-			w.put(node(name, ""))
+			w.put(makeNode(name, ""))
 		}
 		w.run(time.Second)
 		for i := range 4 {
-			w.put(pod(fmt.Sprintf("p-%d", i), 0))
+			w.put(makePod(fmt.Sprintf("p-%d", i), 0))
 			w.run(time.Second)
 			w.server.Remove(w.pod(fmt.Sprintf("p-%d", i)))
 			w.run(time.Second)

@@ -26,10 +26,10 @@ var errNoNodesAvailable = errors.New("no nodes available to schedule pods")
 // scheduleOne runs the scheduling cycle for one pod. It returns once the decision is made; binding continues
 // asynchronously.
 func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
-	s.explain(p, info)
+	s.setAttemptCause(p, info)
 	pod := info.Pod
 	if pod.DeletionTimestamp != nil {
-		s.recorder.Record(record{pod: pod, kind: corev1.EventTypeWarning, reason: "FailedScheduling", action: "Scheduling",
+		s.recorder.Record(podEvent{pod: pod, eventType: corev1.EventTypeWarning, reason: "FailedScheduling", action: "Scheduling",
 			note: fmt.Sprintf("skip schedule deleting pod: %s/%s", pod.Namespace, pod.Name)})
 		s.queue.Done(pod.UID)
 		return
@@ -43,11 +43,11 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	node, err := s.schedulePod(state, info, &d)
 	switch {
 	case errors.Is(err, errNoNodesAvailable):
-		s.handleSchedulingFailure(p, info, failure{reason: corev1.PodReasonUnschedulable, message: err.Error(),
-			nominate: new(string)})
+		s.handleSchedulingFailure(p, info, schedulingFailure{reason: corev1.PodReasonUnschedulable, message: err.Error(),
+			nominatedNode: new(string)})
 	case err != nil:
-		s.handleSchedulingFailure(p, info, failure{reason: corev1.PodReasonSchedulerError, message: err.Error(),
-			nominate: new(string)})
+		s.handleSchedulingFailure(p, info, schedulingFailure{reason: corev1.PodReasonSchedulerError, message: err.Error(),
+			nominatedNode: new(string)})
 	case node == nil:
 		s.postFilter(p, state, info, &d)
 	default:
@@ -59,7 +59,7 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 
 // setAttemptCause sets the trace cause of a scheduling attempt. For a pod that was queued before this scheduler became
 // leader, the cause is the leader election.
-func (s *Scheduler) explain(p *sim.Proc, info *queue.QueuedPodInfo) {
+func (s *Scheduler) setAttemptCause(p *sim.Proc, info *queue.QueuedPodInfo) {
 	if info.Attempts == 1 && info.Timestamp < s.leadingSince && s.leadingCause != 0 {
 		since := info.Timestamp
 		if info.Cause != 0 {
@@ -75,17 +75,17 @@ func (s *Scheduler) explain(p *sim.Proc, info *queue.QueuedPodInfo) {
 func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.QueuedPodInfo, d *fwk.Diagnosis) {
 	nodes := len(s.cache.Nodes())
 	result, status := s.framework.RunPostFilterPlugins(state, info.PodInfo, d.NodeToStatus)
-	f := failure{reason: corev1.PodReasonUnschedulable, plugins: d.UnschedulablePlugins}
-	f.unfit = d.FitMessage(nodes, s.features)
+	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, plugins: d.UnschedulablePlugins}
+	f.fitMessage = d.FitMessage(nodes, s.features)
 	if status != nil {
 		d.PostFilterMsg = joinReasons(status.Reasons)
 	}
 	f.message = d.FitMessage(nodes, s.features)
 	if result != nil {
-		f.nominate = &result.NominatedNodeName
+		f.nominatedNode = &result.NominatedNodeName
 		if result.NominatedNodeName != "" {
 			if err := s.preempt(p, info.PodInfo, result); err != nil {
-				f.nominate, d.PostFilterMsg = nil, err.Error()
+				f.nominatedNode, d.PostFilterMsg = nil, err.Error()
 				f.message = d.FitMessage(nodes, s.features)
 			}
 		}
@@ -137,7 +137,7 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 		return nil, nil
 	}
 	// Try the nominated node first, because it is likely the only one with room for the pod.
-	if nominated := s.cache.Node(pod.Pod.Status.NominatedNodeName); nominated != nil && s.features.NominatedFirst {
+	if nominated := s.cache.Node(pod.Pod.Status.NominatedNodeName); nominated != nil && s.features.PreferNominatedNode {
 		if s.framework.RunFilterPluginsWithNominatedPods(state, pod, nominated) == nil {
 			return []*fwk.NodeInfo{nominated}, nil
 		}
@@ -151,11 +151,11 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 			}
 		}
 		d.UnschedulablePlugins = append(d.UnschedulablePlugins, by...)
-		if s.features.PreFilterNamesSaid {
+		if s.features.PreFilterNamesReported {
 			s.statuses.SetAbsent(fwk.NewStatus(fwk.UnschedulableAndUnresolvable, "",
 				fmt.Sprintf("node(s) didn't satisfy plugin(s) %v", by)))
 		} else {
-			s.statuses.SetAbsent(unsaid)
+			s.statuses.SetAbsent(unreportedStatus)
 		}
 	}
 	feasible := s.findNodesThatPassFilters(state, pod, d, nodes)
@@ -165,14 +165,14 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 
 // unreportedStatus is the status of nodes that PreFilter excluded, in releases that report no reason for them.
 // Preemption still considers those nodes.
-var unsaid = fwk.NewStatus(fwk.Unschedulable, "")
+var unreportedStatus = fwk.NewStatus(fwk.Unschedulable, "")
 
 // findNodesThatPassFilters filters nodes until it has found enough feasible ones. Upstream uses 16 workers, which
 // affects only the order of the results.
 func (s *Scheduler) findNodesThatPassFilters(state *fwk.CycleState, pod *fwk.PodInfo, d *fwk.Diagnosis,
 	nodes []*fwk.NodeInfo) []*fwk.NodeInfo {
 	filter := s.framework.RunFilterPluginsWithNominatedPods
-	if !s.queue.Nominates() { // the common case: no pod is nominated
+	if !s.queue.HasNominatedPods() { // the common case: no pod is nominated
 		filter = s.framework.RunFilterPlugins
 	}
 	enough := s.numFeasibleNodesToFind(len(nodes))

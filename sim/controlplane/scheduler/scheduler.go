@@ -67,28 +67,28 @@ type Scheduler struct {
 	lastNodeIndex      int
 	statuses           fwk.NodeToStatus // filter results of the last cycle
 	feasible           []*fwk.NodeInfo
-	bindings           sim.Spares[binding]
+	freeBindRequests   sim.FreeList[bindRequest]
 
-	preempting   map[types.UID]*preemption
-	told         map[types.UID]string // the last FailedScheduling message traced for each pod
-	leadingSince sim.Time
-	leadingCause sim.EventID
+	preempting         map[types.UID]*preemption
+	lastFailureMessage map[types.UID]string // the last FailedScheduling message traced for each pod
+	leadingSince       sim.Time
+	leadingCause       sim.EventID
 }
 
 type informers struct {
-	pods        *controlplane.Informer[*corev1.Pod]
-	nodes       *controlplane.Informer[*corev1.Node]
-	namespaces  *controlplane.Informer[*corev1.Namespace]
-	services    *controlplane.Informer[*corev1.Service]
-	controllers *controlplane.Informer[*corev1.ReplicationController]
-	replicaSets *controlplane.Informer[*appsv1.ReplicaSet]
-	statefuls   *controlplane.Informer[*appsv1.StatefulSet]
-	budgets     *controlplane.Informer[*policyv1.PodDisruptionBudget]
-	claims      *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	classes     *controlplane.Informer[*storagev1.StorageClass]
-	volumes     *controlplane.Informer[*corev1.PersistentVolume]
+	pods                   *controlplane.Informer[*corev1.Pod]
+	nodes                  *controlplane.Informer[*corev1.Node]
+	namespaces             *controlplane.Informer[*corev1.Namespace]
+	services               *controlplane.Informer[*corev1.Service]
+	replicationControllers *controlplane.Informer[*corev1.ReplicationController]
+	replicaSets            *controlplane.Informer[*appsv1.ReplicaSet]
+	statefulSets           *controlplane.Informer[*appsv1.StatefulSet]
+	pdbs                   *controlplane.Informer[*policyv1.PodDisruptionBudget]
+	claims                 *controlplane.Informer[*corev1.PersistentVolumeClaim]
+	classes                *controlplane.Informer[*storagev1.StorageClass]
+	volumes                *controlplane.Informer[*corev1.PersistentVolume]
 
-	servicesIn *controlplane.Index[*corev1.Service]
+	servicesByNamespace *controlplane.Index[*corev1.Service]
 }
 
 // New returns a scheduler for a release. Call Start to start its informers, then Run to schedule pods. Bindings, status
@@ -98,7 +98,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	scope := client.Scope()
 	s := &Scheduler{client: controlplane.Throttled(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
 		features: fwk.FeaturesOf(release), options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
-		preempting: map[types.UID]*preemption{}, told: map[types.UID]string{}}
+		preempting: map[types.UID]*preemption{}, lastFailureMessage: map[types.UID]string{}}
 	s.recorder = newEventRecorder(s, controlplane.Throttled(client, options.RateLimit))
 	s.cache = cache.New(s.features)
 	s.newInformers(client)
@@ -125,11 +125,11 @@ func (s *Scheduler) newInformers(client api.Client) {
 	inf.nodes = newInformer[*corev1.Node](client, api.Nodes)
 	inf.namespaces = newInformer[*corev1.Namespace](client, api.Namespaces)
 	inf.services = newInformer[*corev1.Service](client, api.Services)
-	inf.servicesIn = inf.services.Index(func(service *corev1.Service) string { return service.Namespace })
-	inf.controllers = newInformer[*corev1.ReplicationController](client, api.ReplicationControllers)
+	inf.servicesByNamespace = inf.services.Index(func(service *corev1.Service) string { return service.Namespace })
+	inf.replicationControllers = newInformer[*corev1.ReplicationController](client, api.ReplicationControllers)
 	inf.replicaSets = newInformer[*appsv1.ReplicaSet](client, api.ReplicaSets)
-	inf.statefuls = newInformer[*appsv1.StatefulSet](client, api.StatefulSets)
-	inf.budgets = newInformer[*policyv1.PodDisruptionBudget](client, api.PodDisruptionBudgets)
+	inf.statefulSets = newInformer[*appsv1.StatefulSet](client, api.StatefulSets)
+	inf.pdbs = newInformer[*policyv1.PodDisruptionBudget](client, api.PodDisruptionBudgets)
 	inf.claims = newInformer[*corev1.PersistentVolumeClaim](client, api.PersistentVolumeClaims)
 	inf.classes = newInformer[*storagev1.StorageClass](client, api.StorageClasses)
 	inf.volumes = newInformer[*corev1.PersistentVolume](client, api.PersistentVolumes)
@@ -146,15 +146,15 @@ func (s *Scheduler) Start(p *sim.Proc) {
 	inf.pods.Start()
 	inf.namespaces.Start()
 	inf.services.Start()
-	inf.controllers.Start()
+	inf.replicationControllers.Start()
 	inf.replicaSets.Start()
-	inf.statefuls.Start()
-	inf.budgets.Start()
+	inf.statefulSets.Start()
+	inf.pdbs.Start()
 	inf.claims.Start()
 	inf.classes.Start()
 	inf.volumes.Start()
-	controlplane.WaitForSync(p, inf.nodes, inf.pods, inf.namespaces, inf.services, inf.controllers, inf.replicaSets,
-		inf.statefuls, inf.budgets, inf.claims, inf.classes, inf.volumes)
+	controlplane.WaitForSync(p, inf.nodes, inf.pods, inf.namespaces, inf.services, inf.replicationControllers, inf.replicaSets,
+		inf.statefulSets, inf.pdbs, inf.claims, inf.classes, inf.volumes)
 }
 
 // Run schedules pods one at a time and never returns. The trace attributes the wait of already queued pods to this
@@ -176,17 +176,17 @@ const cycleTime = time.Millisecond
 func (s *Scheduler) listers() *fwk.Listers {
 	inf := &s.informers
 	return &fwk.Listers{
-		Services:              inf.servicesIn.Get,
-		ReplicationController: named(inf.controllers),
-		ReplicaSet:            named(inf.replicaSets),
-		StatefulSet:           named(inf.statefuls),
+		Services:              inf.servicesByNamespace.Get,
+		ReplicationController: getterFor(inf.replicationControllers),
+		ReplicaSet:            getterFor(inf.replicaSets),
+		StatefulSet:           getterFor(inf.statefulSets),
 		Namespaces:            inf.namespaces.List,
 		Namespace: func(name string) *corev1.Namespace {
 			namespace, _ := inf.namespaces.Named("", name)
 			return namespace
 		},
-		PodDisruptionBudgets:  inf.budgets.List,
-		PersistentVolumeClaim: named(inf.claims),
+		PodDisruptionBudgets:  inf.pdbs.List,
+		PersistentVolumeClaim: getterFor(inf.claims),
 		PersistentVolumes:     inf.volumes.List,
 		PersistentVolume: func(name string) *corev1.PersistentVolume {
 			volume, _ := inf.volumes.Named("", name)
@@ -203,7 +203,7 @@ func (s *Scheduler) listers() *fwk.Listers {
 	}
 }
 
-func named[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
+func getterFor[T api.Object](inf *controlplane.Informer[T]) func(namespace, name string) T {
 	return func(namespace, name string) T {
 		object, _ := inf.Named(namespace, name)
 		return object

@@ -21,47 +21,47 @@ import (
 )
 
 // fixture is a test setup with a scheduler and a fake API server.
-type world struct {
+type fixture struct {
 	t      testing.TB
 	kernel *sim.Kernel
 	server *fakeapi.Server
-	s      *Scheduler
+	sched  *Scheduler
 	// bindError, if set, is called before each binding and can fail it.
 	bindError func(pod string) error
 	// onBind, if set, is called before each binding is sent.
-	deciding func(pod string)
-	bound    []string // completed bindings as "pod node", in order
-	uid      int
+	onBind func(pod string)
+	bound  []string // completed bindings as "pod node", in order
+	uid    int
 }
 
 // bindingClient wraps a fake API client to add the binding subresource.
-type binder struct {
+type bindingClient struct {
 	api.Client
-	w *world
+	fixture *fixture
 }
 
-func (b *binder) Start(r *api.Request, done func(*api.Response, error)) {
+func (b *bindingClient) Start(r *api.Request, done func(*api.Response, error)) {
 	if r.Subresource != "binding" {
 		b.Client.Start(r, done)
 		return
 	}
-	if b.w.deciding != nil {
-		b.w.deciding(r.Name)
+	if b.fixture.onBind != nil {
+		b.fixture.onBind(r.Name)
 	}
-	b.Scope().After(b.w.server.Latency, "binding", func() {
+	b.Scope().After(b.fixture.server.Latency, "binding", func() {
 		binding := r.Object.(*corev1.Binding)
 		var err error
-		if b.w.bindError != nil {
-			err = b.w.bindError(r.Name)
+		if b.fixture.bindError != nil {
+			err = b.fixture.bindError(r.Name)
 		}
 		if err == nil {
-			err = b.w.bind(r.Namespace, r.Name, binding.Target.Name)
+			err = b.fixture.bind(r.Namespace, r.Name, binding.Target.Name)
 		}
-		b.Scope().After(b.w.server.Latency, "bound", func() { done(&api.Response{}, err) })
+		b.Scope().After(b.fixture.server.Latency, "bound", func() { done(&api.Response{}, err) })
 	})
 }
 
-func (w *world) bind(namespace, name, node string) error {
+func (w *fixture) bind(namespace, name, node string) error {
 	old, ok := w.server.Get(api.Pods, namespace, name).(*corev1.Pod)
 	if !ok {
 		return apierrors.NewNotFound(api.Pods.GroupResource(), name)
@@ -79,28 +79,28 @@ func (w *world) bind(namespace, name, node string) error {
 	return nil
 }
 
-func newWorld(t testing.TB, seed uint64, minor int) *world {
-	return newWorldWith(t, seed, newFlags(api.ReleaseOf(minor)).Options, minor)
+func newFixture(t testing.TB, seed uint64, minor int) *fixture {
+	return newFixtureWithOptions(t, seed, newFlags(api.ReleaseOf(minor)).Options, minor)
 }
 
-func newWorldWith(t testing.TB, seed uint64, options Options, minor int) *world {
-	w := &world{t: t, kernel: sim.New(seed)}
+func newFixtureWithOptions(t testing.TB, seed uint64, options Options, minor int) *fixture {
+	w := &fixture{t: t, kernel: sim.New(seed)}
 	t.Cleanup(w.kernel.Close)
 	w.server = fakeapi.New(w.kernel)
 	scope := w.kernel.Root().Child("kube-scheduler").Label("cp-1", "kube-scheduler")
-	w.s = New(&binder{w.server.Client(scope), w}, api.ReleaseOf(minor), options, func() time.Time {
+	w.sched = New(&bindingClient{w.server.Client(scope), w}, api.ReleaseOf(minor), options, func() time.Time {
 		return w.kernel.Wall(w.kernel.Now())
 	})
 	scope.Go("kube-scheduler", func(p *sim.Proc) {
-		w.s.Start(p)
-		w.s.Run(p)
+		w.sched.Start(p)
+		w.sched.Run(p)
 	})
 	w.put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default",
 		Labels: map[string]string{"kubernetes.io/metadata.name": "default"}}})
 	return w
 }
 
-func (w *world) put(obj api.Object) {
+func (w *fixture) put(obj api.Object) {
 	if obj.GetUID() == "" {
 		w.uid++
 		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", w.uid)))
@@ -108,13 +108,13 @@ func (w *world) put(obj api.Object) {
 	w.server.Put(obj)
 }
 
-func (w *world) run(d time.Duration) {
+func (w *fixture) run(d time.Duration) {
 	w.t.Helper()
 	require.NoError(w.t, w.kernel.RunUntil(w.kernel.Now().Add(d)))
 }
 
 // makeNode returns a node with 4 cores, 8 GiB of memory and room for 110 pods.
-func node(name, zone string, change ...func(*corev1.Node)) *corev1.Node {
+func makeNode(name, zone string, change ...func(*corev1.Node)) *corev1.Node {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{
 		corev1.LabelHostname: name, corev1.LabelTopologyZone: zone}}}
 	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"),
@@ -136,7 +136,7 @@ func controlPlane(n *corev1.Node) {
 func cordoned(n *corev1.Node) { n.Spec.Unschedulable = true }
 
 // makePod returns a pod with the label app=web that requests milliCPU.
-func pod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
+func makePod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name,
 		Labels: map[string]string{"app": "web"}}}
 	c := corev1.Container{Name: "c", Image: "nginx:1.28"}
@@ -153,28 +153,28 @@ func pod(name string, milliCPU int64, change ...func(*corev1.Pod)) *corev1.Pod {
 	return p
 }
 
-func priority(n int32) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.Priority = &n } }
+func withPriority(n int32) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.Priority = &n } }
 
-func on(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
+func onNode(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
 
-func nodeSelector(key, value string) func(*corev1.Pod) {
+func withNodeSelector(key, value string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{key: value} }
 }
 
-func (w *world) pod(name string) *corev1.Pod {
+func (w *fixture) pod(name string) *corev1.Pod {
 	p, _ := w.server.Get(api.Pods, "default", name).(*corev1.Pod)
 	return p
 }
 
 // nodeOf returns the node of the named pod, or "" if it is unscheduled.
-func (w *world) nodeOf(name string) string {
+func (w *fixture) nodeOf(name string) string {
 	if p := w.pod(name); p != nil {
 		return p.Spec.NodeName
 	}
 	return ""
 }
 
-func (w *world) message(name string) string {
+func (w *fixture) scheduledMessage(name string) string {
 	for _, c := range w.pod(name).Status.Conditions {
 		if c.Type == corev1.PodScheduled {
 			return c.Message
@@ -184,7 +184,7 @@ func (w *world) message(name string) string {
 }
 
 // failureTimes returns the times, in seconds, of a pod's FailedScheduling trace events.
-func (w *world) attempts(name string) (at []float64) {
+func (w *fixture) failureTimes(name string) (at []float64) {
 	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason == "FailedScheduling" && e.Object == "pod/default/"+name {
 			at = append(at, float64(e.T.Duration().Round(10*time.Millisecond))/1e9)
@@ -193,18 +193,18 @@ func (w *world) attempts(name string) (at []float64) {
 	return at
 }
 
-func (w *world) update(obj api.Object) { w.server.Put(obj) }
+func (w *fixture) update(obj api.Object) { w.server.Put(obj) }
 
 // addRecordedCluster creates the nodes of the cluster on which the expected messages were recorded: cp-1 and worker-1
 // to worker-4, in zones a, b and c.
-func (w *world) course() {
-	w.put(node("cp-1", "a", controlPlane))
+func (w *fixture) addRecordedCluster() {
+	w.put(makeNode("cp-1", "a", controlPlane))
 	for i, zone := range []string{"a", "b", "c", "b"} {
-		w.put(node(fmt.Sprintf("worker-%d", i+1), zone))
+		w.put(makeNode(fmt.Sprintf("worker-%d", i+1), zone))
 	}
 }
 
-func TestFailedSchedulingSaysWhatTheRealOneSays(t *testing.T) {
+func TestFailedSchedulingMessageMatchesRealScheduler(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
 		minor  int
@@ -212,48 +212,48 @@ func TestFailedSchedulingSaysWhatTheRealOneSays(t *testing.T) {
 		cordon bool
 		want   string
 	}{
-		{"no node matches", 36, pod("nowhere", 0, nodeSelector("nobody", "here")), false,
+		{"no node matches", 36, makePod("nowhere", 0, withNodeSelector("nobody", "here")), false,
 			"0/5 nodes are available: 1 node(s) had untolerated taint(s), 4 node(s) didn't match Pod's node " +
 				"affinity/selector. no new claims to deallocate, preemption: 0/5 nodes are available: " +
 				"5 Preemption is not helpful for scheduling."},
-		{"too big", 36, pod("big", 3000), false,
+		{"too big", 36, makePod("big", 3000), false,
 			"0/5 nodes are available: 1 node(s) had untolerated taint(s), 4 Insufficient cpu. no new claims to deallocate, " +
 				"preemption: 0/5 nodes are available: 1 Preemption is not helpful for scheduling, " +
 				"4 No preemption victims found for incoming pod."},
-		{"cordoned too", 36, pod("nowhere", 0, nodeSelector("nobody", "here")), true,
+		{"cordoned too", 36, makePod("nowhere", 0, withNodeSelector("nobody", "here")), true,
 			"0/5 nodes are available: 1 node(s) had untolerated taint(s), 1 node(s) were unschedulable, " +
 				"3 node(s) didn't match Pod's node affinity/selector. no new claims to deallocate, " +
 				"preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling."},
-		{"v1.31", 31, pod("nowhere", 0, nodeSelector("nobody", "here")), false,
+		{"v1.31", 31, makePod("nowhere", 0, withNodeSelector("nobody", "here")), false,
 			"0/5 nodes are available: 1 node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }, " +
 				"4 node(s) didn't match Pod's node affinity/selector. " +
 				"preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling."},
-		{"v1.20", 20, pod("nowhere", 0, nodeSelector("nobody", "here")), false,
+		{"v1.20", 20, makePod("nowhere", 0, withNodeSelector("nobody", "here")), false,
 			"0/5 nodes are available: 1 node(s) had taint {node-role.kubernetes.io/control-plane: }, " +
 				"that the pod didn't tolerate, 4 node(s) didn't match Pod's node affinity."},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			w := newWorld(t, 1, tc.minor)
-			w.course()
+			w := newFixture(t, 1, tc.minor)
+			w.addRecordedCluster()
 			if tc.cordon {
-				w.put(node("worker-2", "b", cordoned))
+				w.put(makeNode("worker-2", "b", cordoned))
 			}
 			for i := range 4 {
-				w.put(pod(fmt.Sprintf("there-%d", i), 2000, on(fmt.Sprintf("worker-%d", i+1))))
+				w.put(makePod(fmt.Sprintf("there-%d", i), 2000, onNode(fmt.Sprintf("worker-%d", i+1))))
 			}
 			w.put(tc.pod)
 			w.run(5 * time.Second)
-			assert.Equal(t, tc.want, w.message(tc.pod.Name))
+			assert.Equal(t, tc.want, w.scheduledMessage(tc.pod.Name))
 		})
 	}
 }
 
 func TestNoNodesAvailable(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(pod("web-1", 100))
+	w := newFixture(t, 1, 36)
+	w.put(makePod("web-1", 100))
 	w.run(5 * time.Second)
-	assert.Equal(t, "no nodes available to schedule pods", w.message("web-1"))
-	w.put(node("worker-1", "a"))
+	assert.Equal(t, "no nodes available to schedule pods", w.scheduledMessage("web-1"))
+	w.put(makeNode("worker-1", "a"))
 	w.run(11 * time.Second)
 	assert.Equal(t, "worker-1", w.nodeOf("web-1"))
 }
@@ -262,14 +262,14 @@ func TestNoNodesAvailable(t *testing.T) {
 // node.
 func TestReplicasSpreadOverNodes(t *testing.T) {
 	for seed := range uint64(20) {
-		w := newWorld(t, seed, 36)
-		w.course()
+		w := newFixture(t, seed, 36)
+		w.addRecordedCluster()
 		service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 		service.Spec.Selector = map[string]string{"app": "web"}
 		w.put(service)
 		w.run(time.Second)
 		for i := range 4 {
-			w.put(pod(fmt.Sprintf("web-%d", i), 250))
+			w.put(makePod(fmt.Sprintf("web-%d", i), 250))
 		}
 		w.run(time.Second)
 		used := map[string]int{}
@@ -282,54 +282,54 @@ func TestReplicasSpreadOverNodes(t *testing.T) {
 }
 
 // A replacement pod goes to the node and zone with the fewest pods of the same workload.
-func TestReplacementGoesWhereFewestAre(t *testing.T) {
-	w := newWorld(t, 3, 36)
-	w.course()
+func TestReplacementGoesToNodeWithFewestReplicas(t *testing.T) {
+	w := newFixture(t, 3, 36)
+	w.addRecordedCluster()
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 	service.Spec.Selector = map[string]string{"app": "web"}
 	w.put(service)
 	for i, n := range []string{"worker-1", "worker-2", "worker-4"} {
-		w.put(pod(fmt.Sprintf("web-%d", i), 250, on(n)))
+		w.put(makePod(fmt.Sprintf("web-%d", i), 250, onNode(n)))
 	}
-	w.put(pod("web-3", 250))
+	w.put(makePod("web-3", 250))
 	w.run(time.Second)
 	assert.Equal(t, "worker-3", w.nodeOf("web-3"), "the only node and zone without one")
 }
 
-func TestOnlyWhoLeadsSchedules(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.course()
+func TestOnlyLeaderSchedules(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.addRecordedCluster()
 	other := w.kernel.Root().Child("standby")
-	standby := New(&binder{w.server.Client(other), w}, api.ReleaseOf(36), newFlags(api.ReleaseOf(36)).Options,
+	standby := New(&bindingClient{w.server.Client(other), w}, api.ReleaseOf(36), newFlags(api.ReleaseOf(36)).Options,
 		func() time.Time { return w.kernel.Wall(w.kernel.Now()) })
 	other.Go("standby", standby.Start)
-	w.put(pod("web-1", 100))
+	w.put(makePod("web-1", 100))
 	w.run(time.Second)
 	assert.Len(t, w.bound, 1)
-	assert.False(t, standby.queue.Holds(w.pod("web-1").UID), "a pod that another has bound leaves the queue")
+	assert.False(t, standby.queue.Has(w.pod("web-1").UID), "a pod that another has bound leaves the queue")
 }
 
-func TestScheduledIsToldWithPodAndNode(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.course()
-	w.put(pod("web-1", 100))
+func TestScheduledEventNamesPodAndNode(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.addRecordedCluster()
+	w.put(makePod("web-1", 100))
 	w.run(time.Second)
-	var told []sim.Event
+	var events []sim.Event
 	for _, e := range w.kernel.Trace().Events() {
 		if e.Reason == "Scheduled" {
-			told = append(told, e)
+			events = append(events, e)
 		}
 	}
-	require.Len(t, told, 1)
-	assert.Equal(t, sim.Story, told[0].Level)
-	assert.Equal(t, "pod/default/web-1", told[0].Object)
-	assert.Equal(t, "node/"+w.nodeOf("web-1"), told[0].Related)
-	assert.Equal(t, "Successfully assigned default/web-1 to "+w.nodeOf("web-1"), told[0].Message)
+	require.Len(t, events, 1)
+	assert.Equal(t, sim.Story, events[0].Level)
+	assert.Equal(t, "pod/default/web-1", events[0].Object)
+	assert.Equal(t, "node/"+w.nodeOf("web-1"), events[0].Related)
+	assert.Equal(t, "Successfully assigned default/web-1 to "+w.nodeOf("web-1"), events[0].Message)
 }
 
-func TestBindingFailureGivesTheRoomBackAndRetries(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
+func TestBindingFailureReleasesResourcesAndRetries(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
 	fails := 2
 	w.bindError = func(string) error {
 		fails--
@@ -338,35 +338,35 @@ func TestBindingFailureGivesTheRoomBackAndRetries(t *testing.T) {
 		}
 		return nil
 	}
-	w.put(pod("web-1", 3000))
+	w.put(makePod("web-1", 3000))
 	w.run(15 * time.Second)
 	assert.Equal(t, "worker-1", w.nodeOf("web-1"))
-	failed := w.attempts("web-1")
+	failed := w.failureTimes("web-1")
 	require.Len(t, failed, 2)
 	assert.InDelta(t, 1.5, failed[1]-failed[0], 1.5, "a back-off of 1 s, seen at a whole second")
-	assert.Equal(t, int64(3000), w.s.cache.Node("worker-1").Requested.MilliCPU)
+	assert.Equal(t, int64(3000), w.sched.cache.Node("worker-1").Requested.MilliCPU)
 }
 
-func TestDeletedWhileBeingBoundFreesItsRoom(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
+func TestDeletingAssumedPodReleasesResources(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
 	w.server.Latency = 500 * time.Millisecond
 	w.run(5 * time.Second)
-	w.put(pod("web-1", 3000))
+	w.put(makePod("web-1", 3000))
 	w.run(600 * time.Millisecond)
 	p := w.pod("web-1")
-	require.True(t, w.s.cache.IsAssumed(p.UID))
+	require.True(t, w.sched.cache.IsAssumed(p.UID))
 	w.server.Remove(p)
 	w.run(2 * time.Second)
-	assert.Zero(t, w.s.cache.Node("worker-1").Requested.MilliCPU)
+	assert.Zero(t, w.sched.cache.Node("worker-1").Requested.MilliCPU)
 }
 
 func TestSameSeedSameBindings(t *testing.T) {
 	once := func() string {
-		w := newWorld(t, 7, 36)
-		w.course()
+		w := newFixture(t, 7, 36)
+		w.addRecordedCluster()
 		for i := range 40 {
-			w.put(pod(fmt.Sprintf("web-%d", i), 300))
+			w.put(makePod(fmt.Sprintf("web-%d", i), 300))
 		}
 		w.run(time.Minute)
 		return strings.Join(w.bound, "\n") + w.kernel.Trace().Digest()
@@ -375,12 +375,12 @@ func TestSameSeedSameBindings(t *testing.T) {
 }
 
 func TestThrottlingPacesBindings(t *testing.T) {
-	w := newWorld(t, 1, 36)
+	w := newFixture(t, 1, 36)
 	for i := range 30 {
-		w.put(node(fmt.Sprintf("worker-%d", i), "a"))
+		w.put(makeNode(fmt.Sprintf("worker-%d", i), "a"))
 	}
 	for i := range 400 {
-		w.put(pod(fmt.Sprintf("web-%d", i), 10))
+		w.put(makePod(fmt.Sprintf("web-%d", i), 10))
 	}
 	w.run(3 * time.Second)
 	// Expect a burst of 100, then 50 bindings per second (--kube-api-qps, --kube-api-burst).

@@ -17,9 +17,9 @@ import (
 
 const (
 	// annSelectedNode is the claim annotation that names the node chosen for its pod (pkg/volume/util AnnSelectedNode).
-	selectedNode = "volume.kubernetes.io/selected-node"
+	annSelectedNode = "volume.kubernetes.io/selected-node"
 	// annBoundByController marks a volume whose binding was not set by a user (pkg/volume/util AnnBoundByController).
-	boundByController = "pv.kubernetes.io/bound-by-controller"
+	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	// Poll interval and timeout for volume binding (volumebinding BindPodVolumes; apis/config/v1 defaults.go
 	// VolumeBindingArgs.BindTimeoutSeconds).
 	volumeBindingPoll    = time.Second
@@ -64,7 +64,7 @@ func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeCla
 		return false, nil
 	}
 	free := api.FindVolume(claim, s.informers.volumes.List(), func(v *corev1.PersistentVolume) bool {
-		return fwk.ReachesVolume(at, v)
+		return fwk.CanAccessVolume(at, v)
 	})
 	if free == nil {
 		return false, nil
@@ -77,7 +77,7 @@ func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeCla
 	if reserved.Annotations == nil {
 		reserved.Annotations = map[string]string{}
 	}
-	reserved.Annotations[boundByController] = "yes"
+	reserved.Annotations[annBoundByController] = "yes"
 	_, err := api.UpdateObject(p, s.client, reserved)
 	return true, err
 }
@@ -98,7 +98,7 @@ func (s *Scheduler) bindVolumes(p *sim.Proc, pod *corev1.Pod, claims []*corev1.P
 		if copied.Annotations == nil {
 			copied.Annotations = map[string]string{}
 		}
-		copied.Annotations[selectedNode] = node
+		copied.Annotations[annSelectedNode] = node
 		if _, err := api.UpdateObject(p, s.client, copied); err != nil {
 			return err
 		}

@@ -15,38 +15,38 @@ import (
 // An unschedulable pod is retried, after its backoff, when a cluster event may have made it schedulable. Otherwise it
 // is retried after 5 minutes.
 
-func TestPodIsTriedWhenANodeIsUncordoned(t *testing.T) {
+func TestPodIsRetriedWhenNodeIsUncordoned(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a", cordoned))
-		w.put(pod("web-1", 100))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a", cordoned))
+		w.put(makePod("web-1", 100))
 		w.run(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.update(node("worker-1", "a"))
+		w.update(makeNode("worker-1", "a"))
 		w.run(3 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("web-1"), "v1.%d", minor)
 	}
 }
 
-func TestPodIsTriedWhenATaintIsTakenOff(t *testing.T) {
+func TestPodIsRetriedWhenTaintIsRemoved(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a", tainted("node.kubernetes.io/unreachable", corev1.TaintEffectNoSchedule)))
-		w.put(pod("web-1", 100))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a", tainted("node.kubernetes.io/unreachable", corev1.TaintEffectNoSchedule)))
+		w.put(makePod("web-1", 100))
 		w.run(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
-		w.update(node("worker-1", "a"))
+		w.update(makeNode("worker-1", "a"))
 		w.run(3 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("web-1"), "v1.%d", minor)
 	}
 }
 
-func TestPodIsTriedWhenAPodIsDeleted(t *testing.T) {
+func TestPodIsRetriedWhenAnotherPodIsDeleted(t *testing.T) {
 	for _, minor := range []int{20, 31, 36} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
-		w.put(pod("big", 3500, on("worker-1")))
-		w.put(pod("web-1", 1000))
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makePod("big", 3500, onNode("worker-1")))
+		w.put(makePod("web-1", 1000))
 		w.run(20 * time.Second)
 		require.Empty(t, w.nodeOf("web-1"))
 		w.server.Remove(w.pod("big"))
@@ -57,45 +57,45 @@ func TestPodIsTriedWhenAPodIsDeleted(t *testing.T) {
 
 // Any change to a node's taints, even a new taint, requeues a pod that node affinity rejected. This was observed on a
 // real v1.36 cluster, where a pod that could never fit got a FailedScheduling Event for every taint added or removed.
-func TestAnyTaintChangeWakesWhomNodeAffinityRefused(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.course()
-	w.put(pod("nowhere", 0, nodeSelector("nobody", "here")))
+func TestAnyTaintChangeRequeuesPodRejectedByNodeAffinity(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.addRecordedCluster()
+	w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 	w.run(60 * time.Second)
-	require.Len(t, w.attempts("nowhere"), 1)
-	w.update(node("worker-3", "c", tainted("dedicated", corev1.TaintEffectNoSchedule)))
+	require.Len(t, w.failureTimes("nowhere"), 1)
+	w.update(makeNode("worker-3", "c", tainted("dedicated", corev1.TaintEffectNoSchedule)))
 	w.run(2 * time.Second)
-	require.Len(t, w.attempts("nowhere"), 2)
-	assert.Contains(t, w.message("nowhere"), "2 node(s) had untolerated taint(s), 3 node(s) didn't match")
-	w.update(node("worker-3", "c"))
+	require.Len(t, w.failureTimes("nowhere"), 2)
+	assert.Contains(t, w.scheduledMessage("nowhere"), "2 node(s) had untolerated taint(s), 3 node(s) didn't match")
+	w.update(makeNode("worker-3", "c"))
 	w.run(5 * time.Second)
-	assert.Len(t, w.attempts("nowhere"), 3)
+	assert.Len(t, w.failureTimes("nowhere"), 3)
 }
 
-func TestHintsLeaveOthersAlone(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
-	w.put(pod("there", 3500, on("worker-1")))
-	w.put(pod("web-1", 1000))
+func TestQueueingHintsIgnoreIrrelevantChanges(t *testing.T) {
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
+	w.put(makePod("there", 3500, onNode("worker-1")))
+	w.put(makePod("web-1", 1000))
 	w.run(20 * time.Second)
-	require.Len(t, w.attempts("web-1"), 1)
-	labelled := node("worker-1", "a")
+	require.Len(t, w.failureTimes("web-1"), 1)
+	labelled := makeNode("worker-1", "a")
 	labelled.Labels["disk"] = "ssd"
 	w.update(labelled) // a label change cannot help a pod that needs more CPU
 	w.run(20 * time.Second)
-	assert.Len(t, w.attempts("web-1"), 1)
-	smaller := node("worker-1", "a")
+	assert.Len(t, w.failureTimes("web-1"), 1)
+	smaller := makeNode("worker-1", "a")
 	smaller.Status.Allocatable[corev1.ResourcePods] = labelled.Status.Allocatable[corev1.ResourceCPU]
 	w.update(smaller)
 	w.run(20 * time.Second)
-	assert.Len(t, w.attempts("web-1"), 1)
+	assert.Len(t, w.failureTimes("web-1"), 1)
 }
 
-func TestAffinityIsMetByALaterPod(t *testing.T) {
+func TestPodAffinityIsSatisfiedByLaterPod(t *testing.T) {
 	for _, minor := range []int{31, 36} {
-		w := newWorld(t, 1, minor)
-		w.put(node("worker-1", "a"))
-		w.put(pod("follower", 100, func(p *corev1.Pod) {
+		w := newFixture(t, 1, minor)
+		w.put(makeNode("worker-1", "a"))
+		w.put(makePod("follower", 100, func(p *corev1.Pod) {
 			p.Labels = map[string]string{"app": "follower"}
 			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
 				RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
@@ -103,8 +103,8 @@ func TestAffinityIsMetByALaterPod(t *testing.T) {
 					TopologyKey:   corev1.LabelHostname}}}}
 		}))
 		w.run(20 * time.Second)
-		require.Contains(t, w.message("follower"), "1 node(s) didn't match pod affinity rules")
-		w.put(pod("web-1", 100))
+		require.Contains(t, w.scheduledMessage("follower"), "1 node(s) didn't match pod affinity rules")
+		w.put(makePod("web-1", 100))
 		w.run(15 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("follower"), "v1.%d", minor)
 	}
@@ -117,12 +117,12 @@ func TestFlushOfUnschedulablePods(t *testing.T) {
 		minor int
 		next  float64
 	}{{20, 60}, {23, 60}, {24, 300}, {36, 300}} {
-		w := newWorld(t, 1, tc.minor)
-		w.course()
+		w := newFixture(t, 1, tc.minor)
+		w.addRecordedCluster()
 		w.run(10 * time.Second)
-		w.put(pod("nowhere", 0, nodeSelector("nobody", "here")))
+		w.put(makePod("nowhere", 0, withNodeSelector("nobody", "here")))
 		w.run(11 * time.Minute)
-		at := w.attempts("nowhere")
+		at := w.failureTimes("nowhere")
 		require.GreaterOrEqual(t, len(at), 2, "v1.%d", tc.minor)
 		assert.InDelta(t, 10, at[0], 0.1)
 		assert.InDelta(t, at[0]+tc.next+15, at[1], 15.1, "v1.%d", tc.minor)
@@ -136,21 +136,21 @@ func TestFlushOfUnschedulablePods(t *testing.T) {
 // Consecutive rejections back off for 1, 2, 4, 8, 10 and 10 seconds, provided that the scheduler does not pop pods from
 // the backoff queue early.
 func TestBackoffDoublesToTenSeconds(t *testing.T) {
-	w := newWorld(t, 1, 31)
-	w.put(node("worker-1", "a"))
-	w.put(pod("there", 3500, on("worker-1")))
-	w.put(pod("web-1", 1000))
+	w := newFixture(t, 1, 31)
+	w.put(makeNode("worker-1", "a"))
+	w.put(makePod("there", 3500, onNode("worker-1")))
+	w.put(makePod("web-1", 1000))
 	stop := w.kernel.Now().Add(60 * time.Second)
 	n := 0
 	for w.kernel.Now() < stop { // delete another pod every 100ms to trigger requeues
 		name := "passing"
-		w.put(pod(name, 1, on("worker-1")))
+		w.put(makePod(name, 1, onNode("worker-1")))
 		w.run(50 * time.Millisecond)
 		w.server.Remove(w.pod(name))
 		w.run(50 * time.Millisecond)
 		n++
 	}
-	at := w.attempts("web-1")
+	at := w.failureTimes("web-1")
 	require.Greater(t, len(at), 5)
 	for i, want := range []float64{1, 2, 4, 8, 10, 10} {
 		if i+1 < len(at) {
@@ -161,28 +161,28 @@ func TestBackoffDoublesToTenSeconds(t *testing.T) {
 
 // Since v1.33, an idle scheduler pops pods from the backoff queue early.
 func TestIdleSchedulerDoesNotWaitForBackoffs(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.put(node("worker-1", "a"))
-	w.put(pod("there", 3500, on("worker-1")))
-	w.put(pod("passing", 1, on("worker-1")))
+	w := newFixture(t, 1, 36)
+	w.put(makeNode("worker-1", "a"))
+	w.put(makePod("there", 3500, onNode("worker-1")))
+	w.put(makePod("passing", 1, onNode("worker-1")))
 	w.run(time.Second)
-	w.put(pod("web-1", 1000))
+	w.put(makePod("web-1", 1000))
 	w.run(100 * time.Millisecond)
 	w.server.Remove(w.pod("passing"))
 	w.run(100 * time.Millisecond)
-	assert.Len(t, w.attempts("web-1"), 2)
+	assert.Len(t, w.failureTimes("web-1"), 2)
 }
 
 func TestGatedPodWaitsForItsGates(t *testing.T) {
 	for _, minor := range []int{31, 36} {
-		w := newWorld(t, 1, minor)
-		w.course()
-		w.put(pod("gated", 100, func(p *corev1.Pod) {
+		w := newFixture(t, 1, minor)
+		w.addRecordedCluster()
+		w.put(makePod("gated", 100, func(p *corev1.Pod) {
 			p.Spec.SchedulingGates = []corev1.PodSchedulingGate{{Name: "example.com/wait"}}
 		}))
 		w.run(20 * time.Minute)
 		require.Empty(t, w.nodeOf("gated"))
-		require.Empty(t, w.attempts("gated"))
+		require.Empty(t, w.failureTimes("gated"))
 		free := w.pod("gated").DeepCopy()
 		free.Spec.SchedulingGates = nil
 		w.update(free)
@@ -192,19 +192,19 @@ func TestGatedPodWaitsForItsGates(t *testing.T) {
 }
 
 func TestUnboundClaimKeepsAPodPending(t *testing.T) {
-	w := newWorld(t, 1, 36)
-	w.course()
-	w.put(pod("db-0", 100, func(p *corev1.Pod) {
+	w := newFixture(t, 1, 36)
+	w.addRecordedCluster()
+	w.put(makePod("db-0", 100, func(p *corev1.Pod) {
 		p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
 			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data-db-0"}}}}
 	}))
 	w.run(time.Second)
 	assert.Equal(t, `0/5 nodes are available: persistentvolumeclaim "data-db-0" not found. no new claims to deallocate, `+
-		`preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling.`, w.message("db-0"))
+		`preemption: 0/5 nodes are available: 5 Preemption is not helpful for scheduling.`, w.scheduledMessage("db-0"))
 	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data-db-0"}}
 	w.put(claim)
 	w.run(12 * time.Second)
-	assert.Contains(t, w.message("db-0"), "0/5 nodes are available: pod has unbound immediate PersistentVolumeClaims.")
+	assert.Contains(t, w.scheduledMessage("db-0"), "0/5 nodes are available: pod has unbound immediate PersistentVolumeClaims.")
 	bound := w.server.Get(api.PersistentVolumeClaims, "default", "data-db-0").(*corev1.PersistentVolumeClaim).DeepCopy()
 	bound.Spec.VolumeName, bound.Status.Phase = "pv-1", corev1.ClaimBound
 	w.update(bound)

@@ -26,35 +26,35 @@ import (
 // connection is one real client's connection to a member.
 type connection struct {
 	*gateway.Connection
-	member  *raft.Direct
-	release *api.Release
-	active  int  // number of calls in progress
-	read    bool // simulated API servers read the stored values, so writes are validated
+	member        *raft.DirectConn
+	release       *api.Release
+	activeCalls   int  // number of calls in progress
+	hasAPIServers bool // simulated API servers read the stored values, so writes are validated
 }
 
 // Protocol returns the gateway protocol for an etcd that backs a cluster of the given Kubernetes release. apiServers is
 // true if the cluster has API servers.
 func Protocol(release *api.Release, apiServers bool) gateway.Protocol {
 	return func(c *gateway.Connection) gateway.Handler {
-		x := &connection{Connection: c, release: release, read: apiServers}
-		x.member = raft.NewDirect(c.Conn, c.AwaitGreeting(), c.Lost)
+		x := &connection{Connection: c, release: release, hasAPIServers: apiServers}
+		x.member = raft.NewDirectConn(c.Conn, c.AwaitGreeting(), c.Lost)
 		return x.handle
 	}
 }
 
 func (c *connection) handle(p *sim.Proc, call *gateway.Call) error {
-	if c.member.Draining() && c.active == 0 { // after a GOAWAY, a client reconnects
+	if c.member.Draining() && c.activeCalls == 0 { // after a GOAWAY, a client reconnects
 		c.Lost(hardware.ErrClosed)
 		return nil
 	}
-	c.active++
-	defer func() { c.active-- }()
+	c.activeCalls++
+	defer func() { c.activeCalls-- }()
 	if !strings.HasPrefix(call.Header.Get("Content-Type"), "application/grpc") {
 		return c.serveHTTP(p, call)
 	}
-	r := &rpc{Call: call, member: c.member, release: c.release, read: c.read, metadata: metadataOf(call.Header)}
+	r := &rpc{Call: call, member: c.member, release: c.release, hasAPIServers: c.hasAPIServers, metadata: metadataOf(call.Header)}
 	err := r.serve(p)
-	r.begin()
+	r.sendHeader()
 	call.Trailer = trailerOf(err)
 	return nil
 }
@@ -77,7 +77,7 @@ func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 	case path == "/version":
 		header["Content-Type"] = []string{"application/json"}
 	}
-	call.Head(answer.Code, header)
+	call.WriteHeader(answer.Code, header)
 	call.Write([]byte(answer.Body))
 	return nil
 }
@@ -85,11 +85,11 @@ func (c *connection) serveHTTP(p *sim.Proc, call *gateway.Call) error {
 // rpc is one gRPC call.
 type rpc struct {
 	*gateway.Call
-	member   *raft.Direct
-	release  *api.Release
-	metadata raft.Metadata
-	read     bool // simulated API servers read the stored values, so writes are validated
-	begun    bool // the response header has been sent
+	member        *raft.DirectConn
+	release       *api.Release
+	metadata      raft.Metadata
+	hasAPIServers bool // simulated API servers read the stored values, so writes are validated
+	headerSent    bool // the response header has been sent
 }
 
 func (r *rpc) serve(p *sim.Proc) error {
@@ -116,16 +116,16 @@ func (r *rpc) serve(p *sim.Proc) error {
 		return &raft.Error{Code: raft.Internal, Text: "cardinality violation: received no request message"}
 	}
 	request := memberRequest(message)
-	if r.read {
+	if r.hasAPIServers {
 		if err := checkValues(api.CodecOf(p.Kernel()), request); err != nil {
 			return err
 		}
 	}
-	if change := changeOf(request); change != "" {
-		r.Changes(change)
+	if change := describeChange(request); change != "" {
+		r.RecordChange(change)
 	}
 	response, err := r.member.Do(p, r.metadata, request)
-	if err == nil && r.Heard() {
+	if err == nil && r.HasPeer() {
 		r.respond(response)
 	}
 	return err
@@ -143,19 +143,19 @@ func (r *rpc) receive(p *sim.Proc, into proto.Message) (ok bool, err error) {
 
 // send sends one response message to the client.
 func (r *rpc) send(message proto.Message) {
-	if !r.Heard() {
+	if !r.HasPeer() {
 		return
 	}
 	data, err := proto.Marshal(message)
 	sim.Assert(err == nil, "cannot encode %T: %v", message, err)
-	r.begin()
+	r.sendHeader()
 	r.Write(data)
 }
 
-func (r *rpc) begin() {
-	if !r.begun {
-		r.begun = true
-		r.Head(200, gateway.Header{"Content-Type": {"application/grpc"}})
+func (r *rpc) sendHeader() {
+	if !r.headerSent {
+		r.headerSent = true
+		r.WriteHeader(200, gateway.Header{"Content-Type": {"application/grpc"}})
 	}
 }
 
@@ -174,11 +174,11 @@ func (r *rpc) stream(p *sim.Proc, serve func(*sim.Proc) error) error {
 func (r *rpc) keepAlive(p *sim.Proc) error {
 	for {
 		request := &pb.LeaseKeepAliveRequest{}
-		r.Waits = gateway.ForNothing
+		r.Waiting = gateway.NotWaiting
 		if ok, err := r.receive(p, request); !ok || err != nil {
 			return err
 		}
-		r.Waits = gateway.ForAnswer
+		r.Waiting = gateway.WaitForResponse
 		response, err := r.member.Do(p, r.metadata, &raft.LeaseKeepAliveRequest{ID: request.ID})
 		if err != nil {
 			return err

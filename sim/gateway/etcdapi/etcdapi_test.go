@@ -36,25 +36,25 @@ func msg(pairs ...any) string {
 }
 
 // fixture is a three-member etcd cluster with a client connected to the first member.
-type rig struct {
+type fixture struct {
 	t         *testing.T
 	kernel    *sim.Kernel
 	machines  []*hardware.Machine
 	members   []*hardware.Process
 	clients   *gateway.Clients
-	connected int       // number of Connected notifications received
-	answers   []*answer // indexed by call number minus 1
+	connected int                 // number of Connected notifications received
+	responses []*recordedResponse // indexed by call number minus 1
 }
 
-type answer struct {
+type recordedResponse struct {
 	call     int
 	code     int      // HTTP status code
 	messages []string // gRPC messages, with their response headers stripped
 	status   string   // gRPC status code and message; "" while the call is open
 }
 
-func newRig(t *testing.T, running int) *rig {
-	r := &rig{t: t, kernel: sim.New(1)}
+func newFixture(t *testing.T, running int) *fixture {
+	r := &fixture{t: t, kernel: sim.New(1)}
 	t.Cleanup(r.kernel.Close)
 	dc := hardware.New(r.kernel, hardware.NetworkConfig{Latency: 500 * time.Microsecond, Jitter: time.Millisecond})
 	for _, name := range []string{"m0", "m1", "m2", "admin"} {
@@ -69,11 +69,11 @@ func newRig(t *testing.T, running int) *rig {
 	r.clients = gateway.New(r.machines[3],
 		map[string]gateway.Protocol{gateway.Etcd: Protocol(api.ReleaseOf(api.DefaultMinor), true)})
 	r.clients.Peer = r
-	r.receive(&gateway.Message{Does: gateway.Connect, API: gateway.Etcd, Address: "m0:2379"})
+	r.receive(&gateway.Message{Action: gateway.Connect, API: gateway.Etcd, Address: "m0:2379"})
 	return r
 }
 
-func (r *rig) startMember() {
+func (r *fixture) startMember() {
 	m := r.machines[len(r.members)]
 	r.members = append(r.members, m.Start("etcd", func(p *hardware.Process) {
 		raft.Main(p, strings.Fields(strings.ReplaceAll("--name=NAME --data-dir=/etcd --max-request-bytes=100000 "+
@@ -83,84 +83,86 @@ func (r *rig) startMember() {
 	}))
 }
 
-func (r *rig) Connected(int, error)                     { r.connected++ }
-func (r *rig) Lost(int, error)                          { r.connected = 0 }
-func (r *rig) Head(_, call, code int, _ gateway.Header) { r.answers[call-1].code = code }
+func (r *fixture) Connected(int, error)                     { r.connected++ }
+func (r *fixture) Lost(int, error)                          { r.connected = 0 }
+func (r *fixture) Head(_, call, code int, _ gateway.Header) { r.responses[call-1].code = code }
 
-func (r *rig) Write(_, call int, data []byte) {
+func (r *fixture) Write(_, call int, data []byte) {
 	if number, _, n := protowire.ConsumeField(data); number == 1 && n > 0 {
 		data = data[n:]
 	}
-	r.answers[call-1].messages = append(r.answers[call-1].messages, string(data))
+	r.responses[call-1].messages = append(r.responses[call-1].messages, string(data))
 }
 
-func (r *rig) End(_, call int, trailer gateway.Header, _ error) {
-	r.answers[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
+func (r *fixture) End(_, call int, trailer gateway.Header, _ error) {
+	r.responses[call-1].status = strings.TrimSpace(trailer.Get("Grpc-Status") + " " + trailer.Get("Grpc-Message"))
 }
 
-func (r *rig) run(d time.Duration) { require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d))) }
+func (r *fixture) run(d time.Duration) {
+	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
+}
 
-func (r *rig) receive(m *gateway.Message) {
+func (r *fixture) receive(m *gateway.Message) {
 	m.Connection = 1
 	r.machines[3].Scope().After(0, "client", func() { r.clients.Receive(m) })
 	r.run(20 * time.Millisecond)
 }
 
-func (r *rig) request(m *gateway.Message) *answer {
-	a := &answer{call: len(r.answers) + 1}
-	r.answers = append(r.answers, a)
-	m.Does = gateway.Request
+func (r *fixture) request(m *gateway.Message) *recordedResponse {
+	a := &recordedResponse{call: len(r.responses) + 1}
+	r.responses = append(r.responses, a)
+	m.Action = gateway.Request
 	m.Call = a.call
 	r.receive(m)
 	return a
 }
 
 // open starts a call. metadata holds alternating names and values.
-func (r *rig) open(method string, metadata ...string) *answer {
+func (r *fixture) open(method string, metadata ...string) *recordedResponse {
 	header := gateway.Header{"Content-Type": {"application/grpc"}}
 	for i := 0; i < len(metadata); i += 2 {
 		header[metadata[i]] = metadata[i+1 : i+2]
 	}
-	return r.request(&gateway.Message{Method: "POST", URL: "/etcdserverpb." + method, Header: header, Streams: true})
+	return r.request(&gateway.Message{Method: "POST", URL: "/etcdserverpb." + method, Header: header, Streaming: true})
 }
 
 // send sends a message on a call and returns the messages received since the last takeMessages.
-func (r *rig) send(to *answer, message string) []string {
-	r.receive(&gateway.Message{Does: gateway.Send, Call: to.call, Body: message})
-	return to.take()
+func (r *fixture) send(to *recordedResponse, message string) []string {
+	r.receive(&gateway.Message{Action: gateway.Send, Call: to.call, Body: message})
+	return to.takeMessages()
 }
 
-func (a *answer) take() (messages []string) {
+func (a *recordedResponse) takeMessages() (messages []string) {
 	messages, a.messages = a.messages, nil
 	return messages
 }
 
-func (r *rig) call(method, message string, metadata ...string) *answer {
+func (r *fixture) call(method, message string, metadata ...string) *recordedResponse {
 	a := r.open(method, metadata...)
-	r.receive(&gateway.Message{Does: gateway.Send, Call: a.call, Body: message})
+	r.receive(&gateway.Message{Action: gateway.Send, Call: a.call, Body: message})
 	r.run(150 * time.Millisecond)
 	return a
 }
 
 // mustCall makes a call that must succeed and returns its response.
-func (r *rig) must(method, message string, metadata ...string) string {
+func (r *fixture) mustCall(method, message string, metadata ...string) string {
 	r.t.Helper()
 	a := r.call(method, message, metadata...)
 	require.Equal(r.t, "0", a.status, method)
 	return a.messages[0]
 }
 
-func (r *rig) waits() string {
+func (r *fixture) waitState() string {
 	forAnswer, forChange := r.clients.Waiting()
 	return fmt.Sprint(forAnswer, forChange)
 }
 
-func TestNestedTransactionTellsTheRevisionOfEachOperation(t *testing.T) {
-	r := newRig(t, 3)
-	r.must("KV/Put", msg(1, "a", 2, "x"))
+func TestNestedTransactionReportsRevisionOfEachOperation(t *testing.T) {
+	r := newFixture(t, 3)
+	r.mustCall("KV/Put", msg(1, "a", 2, "x"))
 	get, put := msg(1, msg(1, "a")), msg(2, msg(1, "a", 2, "y"))
 	allAtVersion1 := msg(3, "a", 4, 1, 64, "z")
-	got := r.must("KV/Txn", msg(2, get, 2, msg(4, msg(1, allAtVersion1, 2, put)), 2, get))
+	got := r.mustCall("KV/Txn", msg(2, get, 2, msg(4, msg(1, allAtVersion1, 2, put)), 2, get))
 	assert.Equal(t, msg(2, 1,
 		3, msg(1, msg(1, msg(3, 2), 2, msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x"), 4, 1)),
 		3, msg(4, msg(1, "", 2, 1, 3, msg(2, msg(1, msg(3, 3))))),
@@ -168,44 +170,44 @@ func TestNestedTransactionTellsTheRevisionOfEachOperation(t *testing.T) {
 }
 
 func TestOneStreamCarriesSeveralWatches(t *testing.T) {
-	r := newRig(t, 3)
+	r := newFixture(t, 3)
 	s := r.open("Watch/Watch")
 	create := func(fields ...any) []string { return r.send(s, msg(1, msg(fields...))) }
 	refused := func(reason string) []string { return []string{msg(2, -1, 3, 1, 4, 1, 6, reason)} }
 	assert.Equal(t, []string{msg(2, 1, 3, 1)}, create(1, "a", 2, "b", 5, "\x01", 7, 1), "its own ID, no deletions")
-	assert.Equal(t, "false false", r.waits())
+	assert.Equal(t, "false false", r.waitState())
 	assert.Equal(t, []string{msg(3, 1)}, create(1, "a", 5, 0, 6, 1), "no puts, with previous values")
-	assert.Equal(t, "false true", r.waits())
+	assert.Equal(t, "false true", r.waitState())
 	assert.Equal(t, []string{msg(2, 2, 3, 1)}, create(1, "other"), "ID 1 is taken")
 	assert.Equal(t, refused("mvcc: duplicate watch ID provided on the WatchStream"), create(1, "a", 7, 2))
 	assert.Equal(t, refused("mvcc: watcher range is empty"), create(1, "b", 2, "a"))
 
 	kv := msg(1, "a", 2, 2, 3, 2, 4, 1, 5, "x")
-	r.must("KV/Put", msg(1, "a", 2, "x"))
-	r.must("KV/DeleteRange", msg(1, "a"))
-	assert.Equal(t, []string{msg(2, 1, 11, msg(2, kv)), msg(11, msg(1, 1, 2, msg(1, "a", 3, 3), 3, kv))}, s.take())
+	r.mustCall("KV/Put", msg(1, "a", 2, "x"))
+	r.mustCall("KV/DeleteRange", msg(1, "a"))
+	assert.Equal(t, []string{msg(2, 1, 11, msg(2, kv)), msg(11, msg(1, 1, 2, msg(1, "a", 3, 3), 3, kv))}, s.takeMessages())
 	assert.Equal(t, []string{msg(2, -1)}, r.send(s, msg(3, "")), "one progress report for all")
 	assert.Equal(t, []string{msg(2, 1, 4, 1)}, r.send(s, msg(2, msg(1, 1))))
-	r.must("KV/Put", msg(1, "a", 2, "y"))
-	assert.Empty(t, s.take())
+	r.mustCall("KV/Put", msg(1, "a", 2, "y"))
+	assert.Empty(t, s.takeMessages())
 
-	r.must("KV/Compact", msg(1, 4))
+	r.mustCall("KV/Compact", msg(1, 4))
 	create(1, "a", 3, 2)
-	assert.Equal(t, "true false", r.waits(), "time must pass until the past has been sent")
+	assert.Equal(t, "true false", r.waitState(), "time must pass until the past has been sent")
 	r.run(time.Second)
-	assert.Equal(t, []string{msg(2, 3, 4, 1, 5, 4)}, s.take())
+	assert.Equal(t, []string{msg(2, 3, 4, 1, 5, 4)}, s.takeMessages())
 	assert.Empty(t, r.send(s, msg(3, "")), "no progress while a watch is behind")
 
 	member := r.members[0].View().(*raft.Server)
 	assert.Equal(t, 2, member.Watchers())
-	r.receive(&gateway.Message{Does: gateway.Cancel, Call: s.call})
+	r.receive(&gateway.Message{Action: gateway.Cancel, Call: s.call})
 	assert.Zero(t, member.Watchers())
 }
 
-func TestLargeWatchResponseComesInFragments(t *testing.T) {
-	r := newRig(t, 3)
+func TestLargeWatchResponseIsFragmented(t *testing.T) {
+	r := newFixture(t, 3)
 	for range 8 {
-		r.must("KV/Put", msg(1, "a", 2, strings.Repeat("x", 90_000)))
+		r.mustCall("KV/Put", msg(1, "a", 2, strings.Repeat("x", 90_000)))
 	}
 	s := r.open("Watch/Watch")
 	r.send(s, msg(1, msg(1, "a", 3, 1, 8, 1)))
@@ -217,8 +219,8 @@ func TestLargeWatchResponseComesInFragments(t *testing.T) {
 	}
 }
 
-func TestClientsThatRequireALeaderAreSentAway(t *testing.T) {
-	r := newRig(t, 3)
+func TestRequireLeaderCallsFailWithoutLeader(t *testing.T) {
+	r := newFixture(t, 3)
 	const noLeader = "14 etcdserver: no leader"
 	watch, keepAlive := r.open("Watch/Watch", "Hasleader", "true"), r.open("Lease/LeaseKeepAlive", "Hasleader", "true")
 	patient := r.open("Watch/Watch")
@@ -228,30 +230,30 @@ func TestClientsThatRequireALeaderAreSentAway(t *testing.T) {
 	assert.Equal(t, []string{noLeader, noLeader, ""}, []string{watch.status, keepAlive.status, patient.status})
 	serializable := msg(1, "a", 7, 1)
 	assert.Equal(t, noLeader, r.call("KV/Range", serializable, "Hasleader", "true").status)
-	r.must("KV/Range", serializable)
+	r.mustCall("KV/Range", serializable)
 	health := r.request(&gateway.Message{Method: "GET", URL: "/health"})
 	assert.Equal(t, 503, health.code)
 	assert.Equal(t, []string{`{"health":"false","reason":"RAFT NO LEADER"}` + "\n"}, health.messages)
 }
 
 func TestHandshakeWaitsUntilTheMemberServes(t *testing.T) {
-	r := newRig(t, 1)
+	r := newFixture(t, 1)
 	r.run(5 * time.Second)
 	assert.Zero(t, r.connected)
-	assert.Equal(t, "true false", r.waits())
+	assert.Equal(t, "true false", r.waitState())
 	r.startMember()
 	r.run(10 * time.Second)
 	assert.Equal(t, 1, r.connected)
 	for number := 2; number <= 20; number++ { // the member's greeting may arrive before or after the dial completes
-		r.clients.Receive(&gateway.Message{Does: gateway.Connect, Connection: number, API: gateway.Etcd,
+		r.clients.Receive(&gateway.Message{Action: gateway.Connect, Connection: number, API: gateway.Etcd,
 			Address: "m0:2379"})
 	}
 	r.run(time.Second)
 	assert.Equal(t, 20, r.connected)
 }
 
-func TestRefusalsNameTheirReason(t *testing.T) {
-	r := newRig(t, 3)
+func TestRejectedRequestsReportTheReason(t *testing.T) {
+	r := newFixture(t, 3)
 	for _, c := range [][3]string{
 		{"KV/Other", "", "12 ksim does not model /etcdserverpb.KV/Other"},
 		{"Auth/AuthEnable", "",
@@ -270,14 +272,14 @@ func TestRefusalsNameTheirReason(t *testing.T) {
 }
 
 func TestCorruptAlarmStopsWrites(t *testing.T) {
-	r := newRig(t, 3)
+	r := newFixture(t, 3)
 	for range 2 {
-		assert.Equal(t, msg(2, msg(1, 5, 2, 2)), r.must("Maintenance/Alarm", msg(1, 1, 2, 5, 3, 2)))
+		assert.Equal(t, msg(2, msg(1, 5, 2, 2)), r.mustCall("Maintenance/Alarm", msg(1, 1, 2, 5, 3, 2)))
 	}
 	assert.Equal(t, "15 etcdserver: corrupt cluster", r.call("KV/DeleteRange", msg(1, "a")).status)
-	r.must("KV/Range", msg(1, "a"))
-	r.must("Maintenance/Alarm", msg(1, 2, 2, 5, 3, 2))
-	r.must("KV/DeleteRange", msg(1, "a"))
+	r.mustCall("KV/Range", msg(1, "a"))
+	r.mustCall("Maintenance/Alarm", msg(1, 2, 2, 5, 3, 2))
+	r.mustCall("KV/DeleteRange", msg(1, "a"))
 }
 
 // randomMessage returns a random protobuf message. It uses few distinct keys and numbers, so that many requests are
@@ -294,34 +296,34 @@ func randomMessage(random *rand.Rand, depth int) (message string) {
 	return message
 }
 
-func TestRandomRequestsBreakNothingAndNeedNoListener(t *testing.T) {
+func TestRandomRequestsDoNotCrashOrDependOnPeer(t *testing.T) {
 	methods := strings.Fields("KV/Range KV/Put KV/DeleteRange KV/Txn KV/Txn KV/Txn KV/Compact Watch/Watch " +
 		"Lease/LeaseGrant Lease/LeaseRevoke Lease/LeaseKeepAlive Lease/LeaseTimeToLive Lease/LeaseLeases " +
 		"Cluster/MemberAdd Cluster/MemberUpdate Cluster/MemberRemove Cluster/MemberPromote Maintenance/Hash " +
 		"Maintenance/HashKV Maintenance/Downgrade Maintenance/MoveLeader")
-	play := func(heard bool) string {
-		r, random := newRig(t, 3), rand.New(rand.NewPCG(1, 2))
-		if !heard {
+	run := func(withPeer bool) string {
+		r, random := newFixture(t, 3), rand.New(rand.NewPCG(1, 2))
+		if !withPeer {
 			r.clients.Peer = nil
 		}
 		for range 2000 {
 			a := r.open(methods[random.IntN(len(methods))])
 			r.send(a, randomMessage(random, 2))
-			r.receive(&gateway.Message{Does: gateway.Cancel, Call: a.call})
+			r.receive(&gateway.Message{Action: gateway.Cancel, Call: a.call})
 		}
 		for _, member := range r.members {
 			assert.True(t, member.Alive())
 		}
 		return r.kernel.Trace().Digest()
 	}
-	assert.Equal(t, play(true), play(false))
+	assert.Equal(t, run(true), run(false))
 }
 
 func TestAValueThatAPIServersCannotReadIsRefused(t *testing.T) {
-	r := newRig(t, 3)
+	r := newFixture(t, 3)
 	const refusal = "12 ksim does not show API servers with an object that they cannot read"
 	put := msg(1, "/registry/pods/default/web", 2, "garbage")
 	assert.Contains(t, r.call("KV/Put", put).status, refusal)
 	assert.Contains(t, r.call("KV/Txn", msg(2, msg(4, msg(3, msg(2, put))))).status, refusal)
-	r.must("KV/Put", msg(1, "/mine/pods/default/web", 2, "garbage"))
+	r.mustCall("KV/Put", msg(1, "/mine/pods/default/web", 2, "garbage"))
 }

@@ -24,7 +24,7 @@ func (r *rpc) checkMethod(method string) error {
 	case "KV/RangeStream":
 		minor = 7
 	}
-	if r.member.Since(minor) {
+	if r.member.HasMinorVersion(minor) {
 		return nil
 	}
 	service, name, _ := strings.Cut(method, "/")
@@ -55,17 +55,17 @@ func checkValues(codec *api.Codec, request any) error {
 }
 
 // describeChange returns a short description of what a request modifies, or "" if it is read-only.
-func changeOf(request any) string {
+func describeChange(request any) string {
 	switch r := request.(type) {
 	case *raft.PutRequest:
-		return "put " + printable(r.Key)
+		return "put " + printableKey(r.Key)
 	case *raft.DeleteRangeRequest:
 		if len(r.RangeEnd) > 0 {
-			return "del " + printable(r.Key) + " " + printable(r.RangeEnd)
+			return "del " + printableKey(r.Key) + " " + printableKey(r.RangeEnd)
 		}
-		return "del " + printable(r.Key)
+		return "del " + printableKey(r.Key)
 	case *raft.TxnRequest:
-		return firstChange(r)
+		return describeFirstWrite(r)
 	case *raft.CompactionRequest:
 		return fmt.Sprint("compaction ", r.Revision)
 	case *raft.LeaseGrantRequest:
@@ -73,7 +73,7 @@ func changeOf(request any) string {
 	case *raft.LeaseRevokeRequest:
 		return fmt.Sprintf("lease revoke %016x", r.ID)
 	case *raft.MemberAddRequest:
-		return "member add " + printable([]byte(strings.Join(r.PeerURLs, ",")))
+		return "member add " + printableKey([]byte(strings.Join(r.PeerURLs, ",")))
 	case *raft.MemberRemoveRequest:
 		return fmt.Sprintf("member remove %x", r.ID)
 	case *raft.MemberUpdateRequest:
@@ -91,15 +91,15 @@ func changeOf(request any) string {
 }
 
 // describeFirstWrite describes the first write in a transaction, or returns "" if there is none.
-func firstChange(r *raft.TxnRequest) string {
+func describeFirstWrite(r *raft.TxnRequest) string {
 	for _, op := range slices.Concat(r.Success, r.Failure) {
 		switch {
 		case op.Put != nil:
-			return "txn " + changeOf(op.Put)
+			return "txn " + describeChange(op.Put)
 		case op.DeleteRange != nil:
-			return "txn " + changeOf(op.DeleteRange)
+			return "txn " + describeChange(op.DeleteRange)
 		case op.Txn != nil:
-			if change := firstChange(op.Txn); change != "" {
+			if change := describeFirstWrite(op.Txn); change != "" {
 				return change
 			}
 		}
@@ -108,8 +108,8 @@ func firstChange(r *raft.TxnRequest) string {
 }
 
 // printableKey returns up to the first 200 bytes of a key, with unprintable bytes escaped.
-func printable(key []byte) string {
-	const most = 200
-	quoted := strconv.Quote(string(key[:min(len(key), most)]))
+func printableKey(key []byte) string {
+	const maxLen = 200
+	quoted := strconv.Quote(string(key[:min(len(key), maxLen)]))
 	return quoted[1 : len(quoted)-1]
 }

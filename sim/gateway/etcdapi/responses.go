@@ -31,7 +31,7 @@ func (r *rpc) responseMessage(response any) proto.Message {
 		return deleteRangeResponse(m, m.Header)
 	case *raft.TxnResponse:
 		revision := m.Header.Revision
-		if hasWritten(m) {
+		if containsWrite(m) {
 			revision--
 		}
 		return txnResponse(m, &revision, m.Header.Revision)
@@ -67,7 +67,7 @@ func (r *rpc) responseMessage(response any) proto.Message {
 		return &pb.HashResponse{Header: responseHeader(m.Header), Hash: m.Hash}
 	case *raft.HashKVResponse:
 		hash := &pb.HashKVResponse{Header: responseHeader(m.Header), Hash: m.Hash, CompactRevision: m.CompactRevision}
-		if r.member.Since(6) {
+		if r.member.HasMinorVersion(6) {
 			hash.HashRevision = m.HashRevision
 		}
 		return hash
@@ -111,10 +111,10 @@ func deleteRangeResponse(m *raft.DeleteRangeResponse, h raft.ResponseHeader) *pb
 	return &pb.DeleteRangeResponse{Header: responseHeader(h), Deleted: m.Deleted, PrevKvs: convertAll(m.PrevKvs, keyValue)}
 }
 
-// hasWritten reports whether a transaction, or one nested in it, changed a key.
-func hasWritten(txn *raft.TxnResponse) bool {
+// containsWrite reports whether a transaction, or one nested in it, changed a key.
+func containsWrite(txn *raft.TxnResponse) bool {
 	return slices.ContainsFunc(txn.Responses, func(op raft.ResponseOp) bool {
-		return op.Put != nil || op.DeleteRange != nil && op.DeleteRange.Deleted > 0 || op.Txn != nil && hasWritten(op.Txn)
+		return op.Put != nil || op.DeleteRange != nil && op.DeleteRange.Deleted > 0 || op.Txn != nil && containsWrite(op.Txn)
 	})
 }
 
@@ -155,12 +155,12 @@ func (r *rpc) memberMessage(m raft.Member) *pb.Member {
 func (r *rpc) statusResponse(m *raft.StatusResponse) *pb.StatusResponse {
 	status := &pb.StatusResponse{Header: responseHeader(m.Header), Version: m.Version, DbSize: m.DBSize,
 		Leader: m.Leader, RaftIndex: m.RaftIndex, RaftTerm: m.RaftTerm, IsLearner: m.IsLearner}
-	if r.member.Since(4) {
+	if r.member.HasMinorVersion(4) {
 		status.RaftAppliedIndex = m.RaftAppliedIndex
 		status.Errors = m.Errors
 		status.DbSizeInUse = m.DBSizeInUse
 	}
-	if r.member.Since(6) {
+	if r.member.HasMinorVersion(6) {
 		status.StorageVersion = m.StorageVersion
 		status.DbSizeQuota = m.DBSizeQuota
 		status.DowngradeInfo = &pb.DowngradeInfo{}

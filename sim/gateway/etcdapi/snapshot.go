@@ -18,17 +18,17 @@ import (
 // CustomResourceDefinitions before v1.16, and the managedFields of objects that no real client has written or applied.
 
 // snapshotChunkSize is the number of bytes per snapshot message, as in etcd's v3rpc.snapshotSendBufferSize.
-const snapshotChunk = 32 << 10
+const snapshotChunkSize = 32 << 10
 
 // sendSnapshot streams the database file in chunks, followed by its SHA-256.
 func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 	version := ""
-	if r.member.Since(6) {
+	if r.member.HasMinorVersion(6) {
 		version = m.Content.Version()
 	}
-	file := dbfile.Write(m.Content, readableIn(r.release))
+	file := dbfile.Write(m.Content, storageVersionConverter(r.release))
 	remaining := len(file) - sha256.Size
-	for chunk := range slices.Chunk(file[:remaining], snapshotChunk) {
+	for chunk := range slices.Chunk(file[:remaining], snapshotChunkSize) {
 		remaining -= len(chunk)
 		r.send(&pb.SnapshotResponse{RemainingBytes: uint64(remaining), Blob: chunk, Version: version})
 	}
@@ -38,10 +38,10 @@ func (r *rpc) sendSnapshot(m *raft.SnapshotResponse) {
 // storageVersionConverter returns a function that converts a stored object to an API version that a real API server of
 // the given release can read. ksim stores each kind in a single version, which may be newer than the release. The
 // preceding beta version has the same protobuf fields, so only the envelope changes.
-func readableIn(release *api.Release) func(value []byte) []byte {
+func storageVersionConverter(release *api.Release) func(value []byte) []byte {
 	older := map[runtime.TypeMeta]string{}
 	for _, r := range release.Resources() {
-		stored, known := r.GVK.GroupVersion().String(), release.Shown(r)
+		stored, known := r.GVK.GroupVersion().String(), release.DisplayVersion(r)
 		if r == api.EndpointSlices { // the two EndpointSlice versions differ only in field names
 			known = release.Versions(r)[0]
 		}

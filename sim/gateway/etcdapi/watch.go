@@ -12,7 +12,7 @@ import (
 )
 
 // invalidWatchID is the watch ID in a response that applies to no particular watch (clientv3.InvalidWatchID).
-const noWatch = -1
+const invalidWatchID = -1
 
 // watchStream is a client's Watch stream, which multiplexes watches. Each watch is a separate call to the member.
 //
@@ -21,7 +21,7 @@ type watchStream struct {
 	*rpc
 	watches []*watch
 	nextID  int64
-	owed    int // number of requests in progress plus watches still catching up on past events
+	pending int // number of requests in progress plus watches still catching up on past events
 }
 
 // watch is one watch in a stream. If a compaction ends it, it keeps its ID until the client cancels it.
@@ -37,7 +37,7 @@ func (s *watchStream) serve(p *sim.Proc) error {
 			s.member.Cancel(w.call)
 		}
 	}()
-	for s.owe(0); ; s.owe(-1) {
+	for s.addPending(0); ; s.addPending(-1) {
 		var request pb.WatchRequest
 		ok, err := s.receive(p, &request)
 		if err != nil {
@@ -47,14 +47,14 @@ func (s *watchStream) serve(p *sim.Proc) error {
 			_, err := sim.NewFuture[bool]().Await(p, sim.Forever)
 			return err
 		}
-		s.owe(1)
+		s.addPending(1)
 		switch {
 		case request.GetCreateRequest() != nil:
 			err = s.create(p, request.GetCreateRequest())
 		case request.GetCancelRequest() != nil:
 			err = s.cancel(p, request.GetCancelRequest().WatchId)
 		case request.GetProgressRequest() != nil:
-			err = s.progress(p)
+			err = s.sendProgress(p)
 		}
 		if err != nil {
 			return err
@@ -63,15 +63,15 @@ func (s *watchStream) serve(p *sim.Proc) error {
 }
 
 // addPending adjusts the number of outstanding responses and updates what the client is waiting for.
-func (s *watchStream) owe(more int) {
-	s.owed += more
+func (s *watchStream) addPending(more int) {
+	s.pending += more
 	switch {
-	case s.owed > 0:
-		s.Waits = gateway.ForAnswer
+	case s.pending > 0:
+		s.Waiting = gateway.WaitForResponse
 	case slices.ContainsFunc(s.watches, func(w *watch) bool { return w.oneKey }):
-		s.Waits = gateway.ForChange
+		s.Waiting = gateway.WaitForChange
 	default:
-		s.Waits = gateway.ForNothing
+		s.Waiting = gateway.NotWaiting
 	}
 }
 
@@ -82,7 +82,7 @@ func (s *watchStream) find(id int64) int {
 // create opens a watch and waits until the member has accepted or rejected it.
 func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 	if r.WatchId != 0 && s.find(r.WatchId) >= 0 {
-		return s.refuse(p, "mvcc: duplicate watch ID provided on the WatchStream")
+		return s.reject(p, "mvcc: duplicate watch ID provided on the WatchStream")
 	}
 	request := &raft.WatchRequest{
 		Key:            r.Key,
@@ -103,7 +103,7 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 		m := watchMessage(w.id, response.(*raft.WatchResponse))
 		switch {
 		case m.Created && m.Canceled:
-			m.WatchId = noWatch
+			m.WatchId = invalidWatchID
 		case m.Created:
 			m.WatchId = s.add(w)
 			created.Resolve(true, nil)
@@ -111,7 +111,7 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 			m.Header.Revision = 0
 			m.CancelReason = ""
 			w.oneKey = false
-			s.owe(0)
+			s.addPending(0)
 		}
 		s.sendEvents(m, r.Fragment)
 	})
@@ -122,11 +122,11 @@ func (s *watchStream) create(p *sim.Proc, r *pb.WatchCreateRequest) error {
 	}()
 	open, err := created.Await(p, sim.Forever)
 	if err != nil {
-		return s.refuse(p, raft.Status(err))
+		return s.reject(p, raft.FormatStatus(err))
 	}
 	if open && r.StartRevision > 0 {
-		s.owe(1)
-		p.Scope().After(raft.WatchSyncEvery, "watch sync", func() { s.owe(-1) })
+		s.addPending(1)
+		p.Scope().After(raft.WatchSyncInterval, "watch sync", func() { s.addPending(-1) })
 	}
 	return nil
 }
@@ -147,18 +147,18 @@ func (s *watchStream) add(w *watch) int64 {
 // sendEvents sends a watch response. If the client allows it, the response is split into fragments below the maximum
 // message size.
 func (s *watchStream) sendEvents(m *pb.WatchResponse, inFragments bool) {
-	if inFragments && s.Heard() {
-		const rest = 64 // upper bound on the encoded size of the header and watch ID
+	if inFragments && s.HasPeer() {
+		const overhead = 64 // upper bound on the encoded size of the header and watch ID
 		all := m.Events
 		first := 0
-		size := rest
+		size := overhead
 		for i := range all {
 			n := proto.Size(&pb.WatchResponse{Events: all[i : i+1]})
 			size += n
 			if size >= s.member.MaxMessageBytes() && i > first {
 				m.Events, m.Fragment = all[first:i], true
 				s.send(m)
-				first, size = i, rest+n
+				first, size = i, overhead+n
 			}
 		}
 		m.Events, m.Fragment = all[first:], false
@@ -166,8 +166,8 @@ func (s *watchStream) sendEvents(m *pb.WatchResponse, inFragments bool) {
 	s.send(m)
 }
 
-func (s *watchStream) refuse(p *sim.Proc, reason string) error {
-	return s.tell(p, noWatch, raft.WatchResponse{Created: true, Canceled: true, CancelReason: reason})
+func (s *watchStream) reject(p *sim.Proc, reason string) error {
+	return s.sendWithHeader(p, invalidWatchID, raft.WatchResponse{Created: true, Canceled: true, CancelReason: reason})
 }
 
 func (s *watchStream) cancel(p *sim.Proc, id int64) error {
@@ -177,11 +177,11 @@ func (s *watchStream) cancel(p *sim.Proc, id int64) error {
 	}
 	s.member.Cancel(s.watches[i].call)
 	s.watches = slices.Delete(s.watches, i, i+1)
-	return s.tell(p, id, raft.WatchResponse{Canceled: true})
+	return s.sendWithHeader(p, id, raft.WatchResponse{Canceled: true})
 }
 
 // sendWithHeader fetches the member's current response header and sends the response with it.
-func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) error {
+func (s *watchStream) sendWithHeader(p *sim.Proc, id int64, response raft.WatchResponse) error {
 	state, err := s.member.Do(p, raft.Metadata{}, &raft.WatchStateRequest{})
 	if err == nil {
 		response.Header = state.(*raft.WatchStateResponse).Header
@@ -192,7 +192,7 @@ func (s *watchStream) tell(p *sim.Proc, id int64, response raft.WatchResponse) e
 
 // sendProgress reports the revision that all watches have reached. The notification is sent as soon as the member
 // responds, before any later event.
-func (s *watchStream) progress(p *sim.Proc) error {
+func (s *watchStream) sendProgress(p *sim.Proc) error {
 	request := &raft.WatchStateRequest{}
 	for _, w := range s.watches {
 		request.Watches = append(request.Watches, w.call)
@@ -200,7 +200,7 @@ func (s *watchStream) progress(p *sim.Proc) error {
 	done := sim.NewFuture[bool]()
 	defer s.member.Cancel(s.member.Start(raft.Metadata{}, request, func(response any, err error, _ bool) {
 		if state, ok := response.(*raft.WatchStateResponse); ok && state.Progress {
-			s.send(watchMessage(noWatch, &raft.WatchResponse{Header: state.Header}))
+			s.send(watchMessage(invalidWatchID, &raft.WatchResponse{Header: state.Header}))
 		}
 		done.Resolve(true, err)
 	}))

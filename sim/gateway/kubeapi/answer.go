@@ -33,7 +33,7 @@ func (x *exchange) warn(list ...string) {
 }
 
 // writeHeader sends the response header, including any warnings.
-func (x *exchange) begin(status int, header gateway.Header) {
+func (x *exchange) writeHeader(status int, header gateway.Header) {
 	header["Cache-Control"] = []string{"no-cache, private"}
 	for _, text := range x.warnings {
 		line, err := utilnet.NewWarningHeader(299, "", strings.Join(strings.Fields(text), " "))
@@ -41,17 +41,17 @@ func (x *exchange) begin(status int, header gateway.Header) {
 			header["Warning"] = append(header["Warning"], line)
 		}
 	}
-	x.begun = true
-	x.call.Head(status, header)
+	x.headerSent = true
+	x.call.WriteHeader(status, header)
 }
 
 // send writes a complete response.
 func (x *exchange) send(status int, media string, body []byte) {
-	x.begin(status, gateway.Header{"Content-Type": {media}})
+	x.writeHeader(status, gateway.Header{"Content-Type": {media}})
 	x.call.Write(body)
 }
 
-func failure(code int32, reason metav1.StatusReason, message string) error {
+func newStatusError(code int32, reason metav1.StatusReason, message string) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: code, Reason: reason,
 		Message: message}}
 }
@@ -60,9 +60,9 @@ func failure(code int32, reason metav1.StatusReason, message string) error {
 // real handshake has already completed, so they are reported as a proxy would report them, with code 502.
 func statusOf(err error) *metav1.Status {
 	status := metav1.Status{Code: 502, Message: err.Error()}
-	var said apierrors.APIStatus
-	if errors.As(err, &said) {
-		status = said.Status()
+	var apiStatus apierrors.APIStatus
+	if errors.As(err, &apiStatus) {
+		status = apiStatus.Status()
 	}
 	status.TypeMeta, status.Status = statusKind, metav1.StatusFailure
 	status.Code = cmp.Or(status.Code, 500)
@@ -72,9 +72,9 @@ func statusOf(err error) *metav1.Status {
 var statusKind = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 
 // writeError responds with the Status for an error.
-func (x *exchange) fail(why error) error {
+func (x *exchange) writeError(why error) error {
 	status := statusOf(why)
-	if said := apierrors.APIStatus(nil); !errors.As(why, &said) { // during discovery, client-go displays only plain-text errors
+	if apiStatus := apierrors.APIStatus(nil); !errors.As(why, &apiStatus) { // during discovery, client-go displays only plain-text errors
 		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
 		return nil
 	}
@@ -86,14 +86,14 @@ func (x *exchange) fail(why error) error {
 	if d := status.Details; d != nil && d.RetryAfterSeconds > 0 {
 		header["Retry-After"] = []string{strconv.Itoa(int(d.RetryAfterSeconds))}
 	}
-	x.begin(int(status.Code), header)
+	x.writeHeader(int(status.Code), header)
 	x.call.Write(body)
 	return nil
 }
 
 // writeResponse encodes and sends the server's response to a resource request.
-func (x *exchange) answer(resp *api.Response) error {
-	if !x.call.Heard() {
+func (x *exchange) writeResponse(resp *api.Response) error {
+	if !x.call.HasPeer() {
 		return nil
 	}
 	body, err := x.encodeResponse(resp)
@@ -114,7 +114,7 @@ func (x *exchange) encodeResponse(resp *api.Response) ([]byte, error) {
 		return x.encode(&metav1.Status{TypeMeta: statusKind, Status: metav1.StatusSuccess, Details: &metav1.StatusDetails{
 			Name: r.Name, Group: x.route.Group, Kind: r.Resource.Plural, UID: resp.Object.GetUID()}})
 	}
-	obj, err := x.transformed(resp.Object, resp.Table)
+	obj, err := x.transformObject(resp.Object, resp.Table)
 	if err != nil {
 		return nil, err
 	}
@@ -135,25 +135,25 @@ func returnsDeleted(r *api.Resource) bool {
 
 // transformObject converts an object to the representation that the client requested: a table, metadata only, or the
 // full object.
-func (x *exchange) transformed(obj api.Object, t *metav1.Table) (runtime.Object, error) {
+func (x *exchange) transformObject(obj api.Object, t *metav1.Table) (runtime.Object, error) {
 	switch x.format.as {
 	case asTable:
 		return x.table(t, metav1.ListMeta{ResourceVersion: obj.GetResourceVersion()})
 	case asMetadata, asMetadataList:
 		return x.metadata(obj), nil
 	}
-	return x.shown(obj)
+	return x.toRequestVersion(obj)
 }
 
 func (x *exchange) metadata(obj api.Object) *metav1.PartialObjectMetadata {
 	partial := meta.AsPartialObjectMetadata(obj)
-	partial.TypeMeta = x.format.meta(asMetadata)
+	partial.TypeMeta = x.format.typeMeta(asMetadata)
 	return partial
 }
 
 // table completes the server's table and reduces each row's object to what the includeObject parameter requests.
 func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, error) {
-	t.TypeMeta, t.ListMeta = x.format.meta(asTable), list
+	t.TypeMeta, t.ListMeta = x.format.typeMeta(asTable), list
 	for i := range t.Rows {
 		var err error
 		obj := t.Rows[i].Object.Object.(api.Object)
@@ -161,7 +161,7 @@ func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, 
 		case metav1.IncludeNone:
 			row.Object = nil
 		case metav1.IncludeObject:
-			if row.Object, err = x.shown(obj); err != nil {
+			if row.Object, err = x.toRequestVersion(obj); err != nil {
 				return nil, err
 			}
 		default:
@@ -172,14 +172,14 @@ func (x *exchange) table(t *metav1.Table, list metav1.ListMeta) (*metav1.Table, 
 }
 
 // genericList is an API list whose items may be of any kind.
-type list struct {
+type genericList struct {
 	metav1.TypeMeta `json:",inline"`
 	Metadata        metav1.ListMeta  `json:"metadata"`
 	Items           []runtime.Object `json:"items"`
 }
 
 func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
-	l := list{Items: make([]runtime.Object, len(resp.Items)), Metadata: metav1.ListMeta{
+	l := genericList{Items: make([]runtime.Object, len(resp.Items)), Metadata: metav1.ListMeta{
 		ResourceVersion: resp.ResourceVersion, Continue: resp.Continue, RemainingItemCount: resp.RemainingItems}}
 	l.APIVersion, l.Kind = x.mapping.GVK.GroupVersion().String(), x.mapping.GVK.Kind+"List"
 	switch d := x.mapping.Resource.Definition; {
@@ -190,12 +190,12 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 		}
 		return x.encode(t)
 	case x.format.as == asMetadataList:
-		l.TypeMeta = x.format.meta(asMetadataList)
+		l.TypeMeta = x.format.typeMeta(asMetadataList)
 	case d != nil:
 		l.Kind = d.Spec.Names.ListKind
 	}
 	for i, item := range resp.Items {
-		obj, err := x.transformed(item, nil)
+		obj, err := x.transformObject(item, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -205,14 +205,14 @@ func (x *exchange) encodeList(resp *api.Response) ([]byte, error) {
 		l.Items[i] = obj
 	}
 	if x.format.media == mediaProtobuf {
-		return l.protobuf()
+		return l.marshalProtobuf()
 	}
 	return x.encodeText(&l)
 }
 
 // marshalProtobuf encodes the list in the layout shared by all API lists: field 1 is the metadata and field 2 holds the
 // items.
-func (l *list) protobuf() ([]byte, error) {
+func (l *genericList) marshalProtobuf() ([]byte, error) {
 	var raw []byte
 	add := func(number byte, m interface{ Marshal() ([]byte, error) }) error {
 		data, err := m.Marshal()
@@ -221,10 +221,10 @@ func (l *list) protobuf() ([]byte, error) {
 	}
 	err := add(1, &l.Metadata)
 	for i := 0; err == nil && i < len(l.Items); i++ {
-		err = add(2, l.Items[i].(message))
+		err = add(2, l.Items[i].(protoObject))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return wrap(l.TypeMeta, raw)
+	return encodeEnvelope(l.TypeMeta, raw)
 }

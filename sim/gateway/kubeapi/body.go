@@ -27,12 +27,12 @@ import (
 // delete.go, v0.36). Leaves out: CBOR, and protobuf for kinds and versions that have no Go type in ksim.
 
 // maxBodyBytes is the request size limit, MaxRequestBodyBytes (apiserver pkg/server/config.go, v0.36).
-const maxBody = 3 << 20
+const maxBodyBytes = 3 << 20
 
 // readBody decodes the request body into x.request.
 func (x *exchange) readBody() error {
-	if len(x.call.Body) > maxBody {
-		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBody))
+	if len(x.call.Body) > maxBodyBytes {
+		return apierrors.NewRequestEntityTooLargeError(fmt.Sprintf("limit is %d", maxBodyBytes))
 	}
 	switch x.request.Verb {
 	case api.Create, api.Update:
@@ -52,26 +52,26 @@ func (x *exchange) contentType() string {
 }
 
 func unsupportedMedia(accepted ...string) error {
-	return failure(415, metav1.StatusReasonUnsupportedMediaType,
+	return newStatusError(415, metav1.StatusReasonUnsupportedMediaType,
 		"the body of the request was in an unknown format - accepted media types include: "+strings.Join(accepted, ", "))
 }
 
 // bodyAsJSON converts the body to JSON. duplicateKeys reports duplicate keys in a YAML body. A protobuf body is decoded
 // into wire, and is unsupported if wire is nil.
-func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
+func (x *exchange) bodyAsJSON(wire protoDecodable) (text []byte, duplicateKeys, err error) {
 	body := []byte(x.call.Body)
 	switch media := cmp.Or(x.contentType(), mediaJSON); {
 	case media == mediaJSON:
 		return body, nil, nil
 	case media == mediaYAML:
-		text, twice = yaml.YAMLToJSONStrict(body)
-		if twice != nil {
+		text, duplicateKeys = yaml.YAMLToJSONStrict(body)
+		if duplicateKeys != nil {
 			text, err = yaml.YAMLToJSON(body)
 		}
 	case wire == nil:
 		return nil, nil, unsupportedMedia(mediaJSON, mediaYAML)
 	case media == mediaProtobuf:
-		if err = unwrap(body, wire); err == nil {
+		if err = decodeEnvelope(body, wire); err == nil {
 			text, err = json.Marshal(wire)
 		}
 	default:
@@ -80,11 +80,11 @@ func (x *exchange) bodyAsJSON(wire readable) (text []byte, twice, err error) {
 	if err != nil {
 		return nil, nil, apierrors.NewBadRequest(err.Error())
 	}
-	return text, twice, nil
+	return text, duplicateKeys, nil
 }
 
 // decodeEnvelope decodes an object and its kind from a Kubernetes protobuf envelope.
-func unwrap(body []byte, into readable) error {
+func decodeEnvelope(body []byte, into protoDecodable) error {
 	rest, ok := bytes.CutPrefix(body, []byte(protobufMagic))
 	if !ok {
 		return errors.New("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
@@ -99,23 +99,23 @@ func unwrap(body []byte, into readable) error {
 }
 
 func (x *exchange) readObject() error {
-	var wire readable = x.wireType()
+	var wire protoDecodable = x.newProtoObject()
 	if x.mapping.GVK == api.CustomResourceDefinitions.GVK {
 		wire = &apiextensionsv1.CustomResourceDefinition{}
 	}
-	text, twice, err := x.bodyAsJSON(wire)
+	text, duplicateKeys, err := x.bodyAsJSON(wire)
 	if err != nil {
 		return err
 	}
 	if err := x.checkKind(text); err != nil {
 		return err
 	}
-	read, err := x.stored(text)
+	read, err := x.decodeToStorageVersion(text)
 	if err != nil {
-		return x.unhandled(err.Error())
+		return x.cannotHandleError(err.Error())
 	}
-	if twice != nil {
-		for _, line := range slices.Backward(strings.Split(twice.Error(), "\n")[1:]) { // the first line of the error is a heading
+	if duplicateKeys != nil {
+		for _, line := range slices.Backward(strings.Split(duplicateKeys.Error(), "\n")[1:]) { // the first line of the error is a heading
 			read.Unknown = slices.Insert(read.Unknown, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}
@@ -128,7 +128,7 @@ func (x *exchange) readObject() error {
 		return apierrors.NewBadRequest(fmt.Sprintf(
 			"the name of the object (%s based on URL) was undeterminable: name must be provided", r.Name))
 	case r.Verb == api.Create && r.Subresource == "" && !r.DryRun && !r.Resource.Review && version != "" && version != "0":
-		return failure(500, "", "resourceVersion should not be set on objects to be created")
+		return newStatusError(500, "", "resourceVersion should not be set on objects to be created")
 	}
 	r.Object, r.Name = obj, cmp.Or(r.Name, obj.GetName())
 	return nil
@@ -153,7 +153,7 @@ func (x *exchange) checkKind(text []byte) error {
 	return nil
 }
 
-func (x *exchange) unhandled(why string) error {
+func (x *exchange) cannotHandleError(why string) error {
 	kind := x.kind()
 	return apierrors.NewBadRequest(fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind.Kind, kind.Version,
 		kind.Kind, why))
@@ -162,23 +162,23 @@ func (x *exchange) unhandled(why string) error {
 // checkFields handles unknown and duplicate fields according to fieldValidation, and warns about fields that ksim
 // cannot store.
 func (x *exchange) checkFields(read *api.Decoded) error {
-	var wrong []string
+	var problems []string
 	for _, problem := range read.Unknown {
-		wrong = append(wrong, problem.Error())
+		problems = append(problems, problem.Error())
 	}
 	for _, f := range read.Findings {
 		switch {
 		case f.Kind == fields.Unknown && x.contentType() != mediaProtobuf:
-			wrong = append(wrong, fmt.Sprintf("unknown field %q", f.Path))
+			problems = append(problems, fmt.Sprintf("unknown field %q", f.Path))
 		case f.Kind == fields.Unstored:
 			x.warn(f.String())
 		}
 	}
 	switch mode := x.request.FieldValidation; {
-	case mode == metav1.FieldValidationStrict && len(wrong) > 0:
-		return x.unhandled("strict decoding error: " + strings.Join(wrong, ", "))
+	case mode == metav1.FieldValidationStrict && len(problems) > 0:
+		return x.cannotHandleError("strict decoding error: " + strings.Join(problems, ", "))
 	case mode == metav1.FieldValidationWarn:
-		x.warn(wrong...)
+		x.warn(problems...)
 	}
 	return nil
 }
@@ -186,16 +186,16 @@ func (x *exchange) checkFields(read *api.Decoded) error {
 // readDeleteOptions reads the DeleteOptions from the body, or from the query if there is no body.
 func (x *exchange) readDeleteOptions() error {
 	var o metav1.DeleteOptions
-	var wrong error
+	var decodeErr error
 	if x.call.Body == "" {
-		wrong = metav1.Convert_url_Values_To_v1_DeleteOptions(&x.route.Query, &o, nil)
+		decodeErr = metav1.Convert_url_Values_To_v1_DeleteOptions(&x.route.Query, &o, nil)
 	} else if text, _, err := x.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
 		return err
 	} else {
-		wrong = json.Unmarshal(text, &o)
+		decodeErr = json.Unmarshal(text, &o)
 	}
-	if wrong != nil {
-		return apierrors.NewBadRequest(wrong.Error())
+	if decodeErr != nil {
+		return apierrors.NewBadRequest(decodeErr.Error())
 	}
 	r := x.request
 	r.GracePeriodSeconds = o.GracePeriodSeconds

@@ -35,35 +35,35 @@ const (
 )
 
 // protoDecodable is an object that can be decoded from protobuf.
-type readable interface {
+type protoDecodable interface {
 	runtime.Object
 	Unmarshal([]byte) error
 }
 
 // protoObject is an object that can be both encoded to and decoded from protobuf.
-type message interface {
-	readable
+type protoObject interface {
+	protoDecodable
 	Marshal() ([]byte, error)
 }
 
 // responseFormat is one clause of an Accept header: a media type and an optional conversion.
-type format struct {
+type responseFormat struct {
 	media              string
 	as, group, version string // the requested meta.k8s.io kind, if any; empty for the objects themselves
 	quality            int    // the q parameter, in thousandths
 }
 
 // typeMeta returns the TypeMeta of a meta.k8s.io kind in the version that the client requested.
-func (f *format) meta(kind string) metav1.TypeMeta {
+func (f *responseFormat) typeMeta(kind string) metav1.TypeMeta {
 	return metav1.TypeMeta{APIVersion: f.group + "/" + f.version, Kind: kind}
 }
 
 // acceptedFormats returns the formats in the Accept header, most preferred first.
-func (x *exchange) accepted() []format {
-	var list []format
+func (x *exchange) acceptedFormats() []responseFormat {
+	var list []responseFormat
 	for clause := range strings.SplitSeq(cmp.Or(strings.Join(x.call.Header["Accept"], ","), "*/*"), ",") {
 		parts := strings.Split(clause, ";")
-		f := format{media: strings.TrimSpace(parts[0]), quality: 1000}
+		f := responseFormat{media: strings.TrimSpace(parts[0]), quality: 1000}
 		for _, parameter := range parts[1:] {
 			switch name, value, _ := strings.Cut(strings.TrimSpace(parameter), "="); name {
 			case "as":
@@ -82,17 +82,17 @@ func (x *exchange) accepted() []format {
 		}
 		list = append(list, f)
 	}
-	slices.SortStableFunc(list, func(a, b format) int { return b.quality - a.quality })
+	slices.SortStableFunc(list, func(a, b responseFormat) int { return b.quality - a.quality })
 	return list
 }
 
 // negotiate selects the response format for a resource request.
 func (x *exchange) negotiate() error {
-	all := x.accepted()
-	i := slices.IndexFunc(all, x.offers)
+	all := x.acceptedFormats()
+	i := slices.IndexFunc(all, x.supportsFormat)
 	if i < 0 {
 		offered := mediaJSON + ", " + mediaYAML
-		if x.wireType() != nil {
+		if x.newProtoObject() != nil {
 			offered += ", " + mediaProtobuf
 		}
 		return notAcceptable("only the following media types are accepted: " + offered)
@@ -116,13 +116,13 @@ func (x *exchange) negotiate() error {
 }
 
 // supportsFormat reports whether the server can respond in format f.
-func (x *exchange) offers(f format) bool {
+func (x *exchange) supportsFormat(f responseFormat) bool {
 	text := f.media == mediaJSON || f.media == mediaYAML
 	switch {
 	case !text && f.media != mediaProtobuf:
 		return false
 	case f.as == "":
-		return text || x.wireType() != nil
+		return text || x.newProtoObject() != nil
 	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || x.release.Minor < 15):
 		return false
 	case f.as == asTable:
@@ -132,7 +132,7 @@ func (x *exchange) offers(f format) bool {
 }
 
 func notAcceptable(message string) error {
-	return failure(406, metav1.StatusReasonNotAcceptable, message)
+	return newStatusError(406, metav1.StatusReasonNotAcceptable, message)
 }
 
 // encode encodes obj, whose kind must be set, in the response's media type.
@@ -140,7 +140,7 @@ func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
 	if x.format.media != mediaProtobuf {
 		return x.encodeText(obj)
 	}
-	m, ok := obj.(message)
+	m, ok := obj.(protoObject)
 	if !ok {
 		return nil, fmt.Errorf("a %T has no form in protobuf", obj)
 	}
@@ -149,11 +149,11 @@ func (x *exchange) encode(obj runtime.Object) ([]byte, error) {
 		return nil, err
 	}
 	apiVersion, kind := obj.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
-	return wrap(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
+	return encodeEnvelope(metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, raw)
 }
 
 // encodeEnvelope wraps a protobuf message in the Kubernetes envelope that identifies its kind.
-func wrap(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
+func encodeEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
 	envelope := runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: kind.APIVersion, Kind: kind.Kind}, Raw: raw}
 	data, err := envelope.Marshal()
 	return append([]byte(protobufMagic), data...), err
@@ -166,7 +166,7 @@ func (x *exchange) encodeText(value any) ([]byte, error) {
 	}
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
-	if x.pretty() {
+	if x.wantsPretty() {
 		encoder.SetIndent("", "  ")
 	}
 	err := encoder.Encode(value)
@@ -174,12 +174,12 @@ func (x *exchange) encodeText(value any) ([]byte, error) {
 }
 
 // wantsPretty reports whether to indent JSON, which happens if the client requests it or is curl, wget or a browser.
-func (x *exchange) pretty() bool {
+func (x *exchange) wantsPretty() bool {
 	switch {
 	case x.route == nil || x.route.Verb == api.Watch:
 		return false
 	case x.route.Query.Has("pretty"):
-		return x.route.Is("pretty")
+		return x.route.BoolParam("pretty")
 	}
 	return slices.Contains([]string{"curl", "Wget", "Mozilla"}, x.call.Client())
 }

@@ -43,14 +43,14 @@ type connection struct {
 // exchange holds the state of one HTTP request and its response.
 type exchange struct {
 	*connection
-	p        *sim.Proc
-	call     *gateway.Call
-	route    *route.Route
-	mapping  *api.Mapping // the resource in the URL's API version; nil for a non-resource path
-	request  *api.Request // the parsed request; nil for a non-resource path
-	format   format       // the negotiated response format
-	warnings []string     // warnings to send in the response header
-	begun    bool         // the response header has been sent
+	p          *sim.Proc
+	call       *gateway.Call
+	route      *route.Route
+	mapping    *api.Mapping   // the resource in the URL's API version; nil for a non-resource path
+	request    *api.Request   // the parsed request; nil for a non-resource path
+	format     responseFormat // the negotiated response format
+	warnings   []string       // warnings to send in the response header
+	headerSent bool           // the response header has been sent
 }
 
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in
@@ -62,15 +62,15 @@ func Protocol(registry *containerd.Registry) gateway.Protocol {
 // newHandler returns a handler that serves the Kubernetes API on one connection.
 func newHandler(c *gateway.Connection, registry *containerd.Registry) gateway.Handler {
 	conn := &connection{Connection: c, registry: registry,
-		transport: hardware.NewTransport(c.Process, hardware.TransportConfig{Lost: c.Lost})}
+		transport: hardware.NewTransport(c.Process, hardware.TransportConfig{OnLost: c.Lost})}
 	conn.transport.Adopt(c.Address, c.Conn)
 	return func(p *sim.Proc, call *gateway.Call) error {
-		x := &exchange{connection: conn, p: p, call: call, format: format{media: mediaJSON}}
+		x := &exchange{connection: conn, p: p, call: call, format: responseFormat{media: mediaJSON}}
 		err := x.serve()
-		if err == nil || x.begun || hardware.IsConnectionError(err) {
+		if err == nil || x.headerSent || hardware.IsConnectionError(err) {
 			return err
 		}
-		return x.fail(x.inGroup(err))
+		return x.writeError(x.withRequestGroup(err))
 	}
 }
 
@@ -94,12 +94,12 @@ func (x *exchange) serve() (err error) {
 	if err := route.UseVersion(x.request, x.mapping); err != nil {
 		return err
 	}
-	x.warnOfVersion()
+	x.warnIfDeprecated()
 	switch x.route.Subresource {
 	case "log", "exec", "attach", "portforward":
 		return x.serveStream()
 	case "proxy":
-		return x.passOn(x.request)
+		return x.forwardText(x.request)
 	}
 	if err := x.negotiate(); err != nil {
 		return err
@@ -110,8 +110,8 @@ func (x *exchange) serve() (err error) {
 	if err := x.readBody(); err != nil {
 		return err
 	}
-	x.noteChange()
-	x.request.Managed = x.format.as != asTable || x.call.Method != "GET"
+	x.recordChange()
+	x.request.ManagedFields = x.format.as != asTable || x.call.Method != "GET"
 	resp, err := x.do(x.request)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (x *exchange) serve() (err error) {
 	if x.request.Verb == api.Create && resp.Object != nil {
 		x.warn(x.registry.Warnings(resp.Object)...)
 	}
-	return x.answer(resp)
+	return x.writeResponse(resp)
 }
 
 // resolve looks up the resource that the URL refers to. The server's release is fetched only once, but custom resources
@@ -156,27 +156,27 @@ func (x *exchange) discover(path string) (*api.Response, error) {
 
 // setCredentials sets the identity of a request: the client's bearer token if it sent one, and otherwise the
 // administrator in the machine's kubeconfig.
-func (x *exchange) identify(r *api.Request) error {
+func (x *exchange) setCredentials(r *api.Request) error {
 	config, err := controlplane.ReadKubeconfig(x.Process, program.Home+"/.kube/config")
 	if err != nil {
 		return apierrors.NewUnauthorized(fmt.Sprintf("ksim takes you for the administrator of %s, but: %v",
 			x.Process.Machine().Name, err))
 	}
 	header := x.call.Header
-	r.User, r.Groups, r.Token, r.Expires = config.User, config.Groups, config.Token, config.Expires
+	r.User, r.Groups, r.Token, r.CertExpiry = config.User, config.Groups, config.Token, config.Expires
 	if scheme, token, _ := strings.Cut(header.Get("Authorization"), " "); strings.EqualFold(scheme, "bearer") {
-		r.User, r.Groups, r.Token, r.Expires = "", nil, strings.TrimSpace(token), 0
+		r.User, r.Groups, r.Token, r.CertExpiry = "", nil, strings.TrimSpace(token), 0
 	}
-	r.Authority, r.Machine, r.Outside = config.Authority, x.Process.Machine().Name, true
+	r.TrustedCA, r.Machine, r.External = config.Authority, x.Process.Machine().Name, true
 	if r.UserAgent = header.Get("User-Agent"); r.UserAgent == "" {
 		r.UserAgent = x.call.Client()
 	}
-	r.As, err = impersonation(header)
+	r.Impersonate, err = parseImpersonation(header)
 	return err
 }
 
 // parseImpersonation returns the user that the client wants to impersonate, or nil if there is none.
-func impersonation(header gateway.Header) (*api.Impersonation, error) {
+func parseImpersonation(header gateway.Header) (*api.Impersonation, error) {
 	as := &api.Impersonation{User: header.Get("Impersonate-User"), Groups: header["Impersonate-Group"],
 		UID: header.Get("Impersonate-Uid"), Extra: map[string][]string{}}
 	for name, values := range header { // any order: the loop only fills a map
@@ -196,7 +196,7 @@ func impersonation(header gateway.Header) (*api.Impersonation, error) {
 
 // do sends a request to the API server and waits for the response. It collects the response's warnings.
 func (x *exchange) do(r *api.Request) (*api.Response, error) {
-	if err := x.identify(r); err != nil {
+	if err := x.setCredentials(r); err != nil {
 		return nil, err
 	}
 	answered := sim.NewFuture[any]()
@@ -218,7 +218,7 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 }
 
 // recordChange emits a trace event for a mutating request and makes it the cause of what follows.
-func (x *exchange) noteChange() {
+func (x *exchange) recordChange() {
 	r := x.request
 	if r.Verb == api.Get || r.Verb == api.List || r.DryRun || r.Resource.Review {
 		return
@@ -231,15 +231,15 @@ func (x *exchange) noteChange() {
 	if r.Subresource != "" {
 		text += " (" + r.Subresource + ")"
 	}
-	x.call.Changes(text)
+	x.call.RecordChange(text)
 }
 
 // warnIfDeprecated adds a warning if the request uses a deprecated API version.
-func (x *exchange) warnOfVersion() {
+func (x *exchange) warnIfDeprecated() {
 	gvk := x.mapping.GVK
 	switch v := x.mapping.Resource.Version; {
 	case v == nil:
-		x.warn(warnings.OfVersion(x.release.Minor, gvk.GroupVersion().String(), gvk.Kind))
+		x.warn(warnings.ForVersion(x.release.Minor, gvk.GroupVersion().String(), gvk.Kind))
 	case v.Deprecated && v.DeprecationWarning != nil:
 		x.warn(*v.DeprecationWarning)
 	case v.Deprecated:

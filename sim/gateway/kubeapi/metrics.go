@@ -28,15 +28,15 @@ func (x *exchange) serveMetrics() error {
 		return err
 	}
 	var v version.Info
-	if resp.Stored == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a load balancer forwarded the request to something other than an API server
+	if resp.ObjectCounts == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a load balancer forwarded the request to something other than an API server
 		return route.NotFound()
 	}
 	var text bytes.Buffer
 	gauge := func(name, help string) { fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %[1]s gauge\n", name, help) }
 	count := func(name string, labels func(resource string) string) {
 		gauge(name, "The number of stored objects of each resource.")
-		for _, resource := range slices.Sorted(maps.Keys(resp.Stored)) {
-			fmt.Fprintf(&text, "%s{%s} %d\n", name, labels(resource), resp.Stored[resource])
+		for _, resource := range slices.Sorted(maps.Keys(resp.ObjectCounts)) {
+			fmt.Fprintf(&text, "%s{%s} %d\n", name, labels(resource), resp.ObjectCounts[resource])
 		}
 	}
 	joined := func(resource string) string { return fmt.Sprintf("resource=%q", resource) }

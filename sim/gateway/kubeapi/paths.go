@@ -30,10 +30,10 @@ func (x *exchange) servePath() error {
 	if _, query, has := strings.Cut(x.route.URL, "?"); has {
 		path += "?" + query
 	}
-	if q, ok := metrics.Parse(path); ok && q.Resource != "" && x.accepted()[0].as == asTable {
+	if q, ok := metrics.Parse(path); ok && q.Resource != "" && x.acceptedFormats()[0].as == asTable {
 		return x.serveMetricsTable(q)
 	}
-	return x.passOn(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
+	return x.forwardText(&api.Request{Verb: api.Get, Path: path, Accept: strings.Join(x.call.Header["Accept"], ",")})
 }
 
 // serveMetricsTable serves the tables for kubectl get podmetrics and kubectl get nodemetrics.
@@ -42,7 +42,7 @@ func (x *exchange) serveMetricsTable(q metrics.Query) error {
 	if err != nil {
 		return err
 	}
-	x.format = x.accepted()[0]
+	x.format = x.acceptedFormats()[0]
 	x.format.media = mediaJSON
 	if t, err = x.table(t, metav1.ListMeta{}); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (x *exchange) serveMetricsTable(q metrics.Query) error {
 }
 
 // forwardText sends a request whose response is text and relays that text to the client.
-func (x *exchange) passOn(r *api.Request) error {
+func (x *exchange) forwardText(r *api.Request) error {
 	resp, err := x.do(r)
 	if err != nil {
 		return err
@@ -79,24 +79,24 @@ const mediaOpenAPIProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+
 // serveOpenAPI responds with an OpenAPI document for the resources that the server serves.
 func (x *exchange) serveOpenAPI(path string) error {
 	served, err := x.discover(path)
-	if err != nil || !x.call.Heard() {
+	if err != nil || !x.call.HasPeer() {
 		return err
 	}
 	media := ""
-	for _, f := range x.accepted() {
+	for _, f := range x.acceptedFormats() {
 		name := strings.Replace(f.media, "@", ".", 1)
 		if media == "" && (name == mediaJSON || name == mediaOpenAPIProtobuf && path == "/openapi/v2") {
 			media = name
 		}
 	}
 	var body []byte
-	documents := openapi.Of(x.p.Kernel(), x.release)
+	documents := openapi.ForRelease(x.p.Kernel(), x.release)
 	switch below, v3 := strings.CutPrefix(path, "/openapi/v3"); {
 	case media == "":
 		return notAcceptable("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
 	case path == "/openapi/v2":
 		body, err = documents.V2(served.Custom, media != mediaJSON)
-	case !v3 || x.release.Minor < openapi.V3From:
+	case !v3 || x.release.Minor < openapi.V3MinMinor:
 	case below == "":
 		body, err = documents.Index(served.Custom)
 	default:

@@ -9,13 +9,13 @@ import (
 // serveStream serves the log, exec, attach and portforward subresources of a pod.
 func (x *exchange) serveStream() error {
 	r := x.request
-	if err := x.identify(r); err != nil {
+	if err := x.setCredentials(r); err != nil {
 		return err
 	}
 	if r.Subresource == "exec" || r.Subresource == "attach" { // commands typed into the session may modify anything
-		x.call.Changes(r.Subresource + " " + api.ResourceEventName(r.Resource, r.Namespace, r.Name))
+		x.call.RecordChange(r.Subresource + " " + api.ResourceEventName(r.Resource, r.Namespace, r.Name))
 	}
-	stream := &streams.Stream{Proc: x.p, Call: x.call, Pod: r.Name, Query: x.route.Query, Begin: x.begin,
+	stream := &streams.Stream{Proc: x.p, Call: x.call, Pod: r.Name, Query: x.route.Query, WriteHeader: x.writeHeader,
 		Open: func(path string, on func(any), ended func(error)) *hardware.Exchange {
 			r.Verb = api.Get
 			r.Path = path

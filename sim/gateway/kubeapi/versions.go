@@ -24,12 +24,12 @@ import (
 
 // withRequestGroup rewrites an error about an object to name the URL's API group instead of the storage version's
 // group.
-func (x *exchange) inGroup(err error) error {
-	said, ok := errors.AsType[*apierrors.StatusError](err)
-	if !ok || x.request == nil || x.request.View == nil || said.ErrStatus.Details == nil {
+func (x *exchange) withRequestGroup(err error) error {
+	statusErr, ok := errors.AsType[*apierrors.StatusError](err)
+	if !ok || x.request == nil || x.request.View == nil || statusErr.ErrStatus.Details == nil {
 		return err
 	}
-	status := said.ErrStatus.DeepCopy()
+	status := statusErr.ErrStatus.DeepCopy()
 	d := status.Details
 	rest, named := strings.CutPrefix(status.Message, schema.GroupKind{Group: d.Group, Kind: d.Kind}.String()+" ")
 	if !named || d.Group != x.mapping.Resource.GVK.Group || d.Kind != x.route.Resource {
@@ -41,8 +41,8 @@ func (x *exchange) inGroup(err error) error {
 
 // subresourceObject returns an empty object and its kind if the subresource has its own kind. Otherwise it returns nil
 // and the resource's kind.
-func (x *exchange) special() (api.Object, schema.GroupVersionKind) {
-	if obj, gvk := discovery.OwnKind(x.route.Subresource); obj != nil {
+func (x *exchange) subresourceObject() (api.Object, schema.GroupVersionKind) {
+	if obj, gvk := discovery.SubresourceKind(x.route.Subresource); obj != nil {
 		return obj, gvk
 	}
 	return nil, x.mapping.GVK
@@ -50,34 +50,34 @@ func (x *exchange) special() (api.Object, schema.GroupVersionKind) {
 
 // kind returns the kind of the objects at the request's URL.
 func (x *exchange) kind() schema.GroupVersionKind {
-	_, gvk := x.special()
+	_, gvk := x.subresourceObject()
 	return gvk
 }
 
 // newProtoObject returns an empty protobuf-capable object of the URL's kind and version, or nil if there is no such
 // type.
-func (x *exchange) wireType() message {
-	obj, _ := x.special()
+func (x *exchange) newProtoObject() protoObject {
+	obj, _ := x.subresourceObject()
 	switch gvk, res := x.mapping.GVK, x.mapping.Resource; {
 	case obj != nil:
 	case gvk == res.GVK:
 		obj = res.New()
-	case convert.Reshapes(gvk.GroupVersion().String(), gvk.Kind):
-		obj = res.In(gvk.GroupVersion()).New()
+	case convert.NeedsConversion(gvk.GroupVersion().String(), gvk.Kind):
+		obj = res.WithVersion(gvk.GroupVersion()).New()
 	}
-	m, _ := obj.(message)
+	m, _ := obj.(protoObject)
 	return m
 }
 
 // toRequestVersion converts a stored object to the URL's API version and sets its kind. The caller may modify the
 // result's top-level fields. If newProtoObject returns an object, the result has the same type.
-func (x *exchange) shown(obj api.Object) (api.Object, error) {
+func (x *exchange) toRequestVersion(obj api.Object) (api.Object, error) {
 	if x.mapping == nil { // the object comes from an aggregated API server
 		return obj, nil
 	}
 	switch u, untyped := x.mapping.Resource.InVersion(obj).(*unstructured.Unstructured); {
 	case x.request.View != nil && x.kind() == x.mapping.GVK:
-		return x.request.View.Show(obj)
+		return x.request.View.FromStorage(obj)
 	case untyped:
 		obj = &unstructured.Unstructured{Object: maps.Clone(u.Object)}
 	default:
@@ -90,24 +90,24 @@ func (x *exchange) shown(obj api.Object) (api.Object, error) {
 }
 
 // decodeToStorageVersion decodes a JSON object in the URL's API version and converts it to the storage version.
-func (x *exchange) stored(text []byte) (*api.Decoded, error) {
-	if obj, _ := x.special(); obj != nil {
+func (x *exchange) decodeToStorageVersion(text []byte) (*api.Decoded, error) {
+	if obj, _ := x.subresourceObject(); obj != nil {
 		unknown, err := kjson.UnmarshalStrict(text, obj)
 		return &api.Decoded{Object: obj, Unknown: unknown}, err
 	}
-	if view := x.request.View; view != nil && x.wireType() != nil {
+	if view := x.request.View; view != nil && x.newProtoObject() != nil {
 		obj := view.New()
 		unknown, err := kjson.UnmarshalStrict(text, obj)
 		if err != nil {
 			return nil, err
 		}
-		read, err := view.Store(obj)
+		read, err := view.ToStorage(obj)
 		if err == nil {
 			read.Unknown = unknown
 		}
 		return read, err
 	}
-	if res := x.mapping.Resource; res.Definition == nil && x.wireType() == nil {
+	if res := x.mapping.Resource; res.Definition == nil && x.newProtoObject() == nil {
 		var raw map[string]any
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(text, &raw); err != nil {
 			return nil, err

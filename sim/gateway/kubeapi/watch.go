@@ -19,9 +19,9 @@ import (
 // watch streams the events of one watch request to the client.
 type watch struct {
 	*exchange
-	feed   *streams.Feed // nil unless the client uses a WebSocket
-	ended  *sim.Future[struct{}]
-	headed bool // a table with column definitions has already been sent
+	feed        *streams.Feed // nil unless the client uses a WebSocket
+	ended       *sim.Future[struct{}]
+	columnsSent bool // a table with column definitions has already been sent
 }
 
 // serveWatch streams events until the server ends the watch.
@@ -31,11 +31,11 @@ func (x *exchange) serveWatch() error {
 		return notAcceptable("only the following media types are accepted: application/json, " +
 			"application/json;stream=watch, " + mediaProtobuf + ", " + mediaProtobuf + ";stream=watch")
 	}
-	feed, err := (&streams.Stream{Proc: x.p, Call: x.call, Begin: x.begin}).Feed()
+	feed, err := (&streams.Stream{Proc: x.p, Call: x.call, WriteHeader: x.writeHeader}).Feed()
 	if err != nil {
 		return err
 	}
-	if err := x.identify(x.request); err != nil {
+	if err := x.setCredentials(x.request); err != nil {
 		return err
 	}
 	w := &watch{exchange: x, feed: feed, ended: sim.NewFuture[struct{}]()}
@@ -55,19 +55,19 @@ func (w *watch) receive(message any) {
 		if media == mediaProtobuf {
 			media += ";stream=watch"
 		}
-		w.call.Waits = w.waitsFor()
+		w.call.Waiting = w.waitKind()
 		if w.feed != nil {
 			w.feed.Begin(w.end)
 		} else {
-			w.begin(m.Status, gateway.Header{"Content-Type": {media}})
+			w.writeHeader(m.Status, gateway.Header{"Content-Type": {media}})
 		}
 	case *api.WatchEvent:
-		if !w.call.Heard() {
+		if !w.call.HasPeer() {
 			return
 		}
-		data, err := w.frame(m)
+		data, err := w.encodeEvent(m)
 		if err != nil {
-			data, _ = w.frame(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: the event holds a Status
+			data, _ = w.encodeEvent(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: the event holds a Status
 		}
 		switch text := w.format.media != mediaProtobuf; {
 		case w.feed != nil:
@@ -81,20 +81,20 @@ func (w *watch) receive(message any) {
 }
 
 // waitKind returns whether the client is waiting for a single object to change or is only listening.
-func (w *watch) waitsFor() gateway.Wait {
+func (w *watch) waitKind() gateway.WaitKind {
 	one := w.request.Name != ""
 	if selector := w.request.FieldSelector; !one && selector != nil {
 		_, one = selector.RequiresExactMatch("metadata.name")
 	}
 	if one {
-		return gateway.ForChange
+		return gateway.WaitForChange
 	}
-	return gateway.ForNothing
+	return gateway.NotWaiting
 }
 
 // encodeEvent encodes one watch event as a line of JSON or a protobuf message.
-func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
-	obj, err := w.content(e)
+func (w *watch) encodeEvent(e *api.WatchEvent) ([]byte, error) {
+	obj, err := w.eventObject(e)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (w *watch) frame(e *api.WatchEvent) ([]byte, error) {
 	return event.Marshal()
 }
 
-func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
+func (w *watch) eventObject(e *api.WatchEvent) (runtime.Object, error) {
 	if e.Type == api.Error {
 		return statusOf(e.Err), nil
 	}
@@ -118,10 +118,10 @@ func (w *watch) content(e *api.WatchEvent) (runtime.Object, error) {
 			t.Rows = []metav1.TableRow{{Cells: slices.Repeat([]any{""}, len(t.ColumnDefinitions)),
 				Object: runtime.RawExtension{Object: e.Object}}}
 		}
-		if w.headed {
+		if w.columnsSent {
 			t.ColumnDefinitions = nil
 		}
-		w.headed = true
+		w.columnsSent = true
 	}
-	return w.transformed(e.Object, e.Table)
+	return w.transformObject(e.Object, e.Table)
 }

@@ -16,15 +16,15 @@ func uniform(seed uint64, n int, low, high float64) (s Sample) {
 }
 
 // By the definition of a p-value, one in twenty pairs of samples from the same distribution has p below 0.05.
-func TestOneInTwentyPairsOfOneDistributionDiffer(t *testing.T) {
+func TestFalsePositiveRateIsFivePercent(t *testing.T) {
 	const runs = 2000
 	pairs, laws := 0, 0
 	for seed := range uint64(runs) {
 		a := uniform(2*seed, 200, 0, 1)
-		if Same(a, uniform(2*seed+1, 45, 0, 1)) < 0.05 {
+		if TwoSampleKS(a, uniform(2*seed+1, 45, 0, 1)) < 0.05 {
 			pairs++
 		}
-		if Follows(a, func(x float64) float64 { return x }) < 0.05 {
+		if OneSampleKS(a, func(x float64) float64 { return x }) < 0.05 {
 			laws++
 		}
 	}
@@ -32,17 +32,17 @@ func TestOneInTwentyPairsOfOneDistributionDiffer(t *testing.T) {
 	assert.InDelta(t, runs/20, laws, runs/50)
 }
 
-func TestDifferentDistributionsAreTold(t *testing.T) {
+func TestDifferentDistributionsAreDetected(t *testing.T) {
 	a := uniform(1, 200, 0, 1)
-	assert.Less(t, Same(a, uniform(2, 45, 0.3, 1.3)), 0.01, "another place")
-	assert.Less(t, Same(a, uniform(3, 45, 0.35, 0.65)), 0.01, "another width")
-	assert.Less(t, Follows(a, func(x float64) float64 { return min(x*1.5, 1) }), 0.01)
-	assert.Equal(t, 1.0, Same(a, a))
-	assert.Less(t, Same(a, uniform(4, 45, 2, 3)), 1e-9, "no overlap")
-	assert.Less(t, Same(Sample{1, 2, 3, 4, 5, 6, 7}, uniform(5, 200, 8, 9)), 0.01, "seven are enough for that")
+	assert.Less(t, TwoSampleKS(a, uniform(2, 45, 0.3, 1.3)), 0.01, "another place")
+	assert.Less(t, TwoSampleKS(a, uniform(3, 45, 0.35, 0.65)), 0.01, "another width")
+	assert.Less(t, OneSampleKS(a, func(x float64) float64 { return min(x*1.5, 1) }), 0.01)
+	assert.Equal(t, 1.0, TwoSampleKS(a, a))
+	assert.Less(t, TwoSampleKS(a, uniform(4, 45, 2, 3)), 1e-9, "no overlap")
+	assert.Less(t, TwoSampleKS(Sample{1, 2, 3, 4, 5, 6, 7}, uniform(5, 200, 8, 9)), 0.01, "seven are enough for that")
 }
 
-func TestQuantilesLieInTheSample(t *testing.T) {
+func TestQuantilesAreSampleValues(t *testing.T) {
 	s := Sample{5, 1, 4, 2, 3}
 	assert.Equal(t, []float64{1, 3, 5}, []float64{s.Quantile(0), s.Quantile(0.5), s.Quantile(1)})
 }

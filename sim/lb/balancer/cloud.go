@@ -29,7 +29,7 @@ type Cloud struct {
 // targets start out healthy, and health checks begin when the returned function is called.
 func (c *Cloud) Start(p *hardware.Process) (check func()) {
 	dc, random := p.Machine().Datacenter(), p.Kernel().Rand("cloud balancer")
-	b := newBalancer(p, &c.Config, policy{punctual: true, failsOpen: c.FailsOpen})
+	b := newBalancer(p, &c.Config, policy{fixedRateChecks: true, failsOpen: c.FailsOpen})
 	if c.Resets {
 		b.onDown = func(s *server) { dc.ResetSteered(c.IP, c.Port, s.machine()) }
 	}
@@ -41,7 +41,7 @@ func (c *Cloud) Start(p *hardware.Process) (check func()) {
 	})
 	return func() {
 		for _, s := range b.servers {
-			p.Scope().After(random.Between(0, c.Inter), "check", s.begin)
+			p.Scope().After(random.Between(0, c.Inter), "check", s.startCheck)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func (c *Cloud) steer(b *balancer, from *hardware.Machine, random *sim.Stream) (
 	}
 	usable := slices.DeleteFunc(slices.Clone(b.servers), func(s *server) bool { return !s.usable() })
 	if len(usable) == 0 {
-		return nil, b.lost()
+		return nil, b.lastTransitionEvent()
 	}
 	to := usable[random.IntN(len(usable))].machine()
 	if to == from && c.HairpinFails && !b.process.Kernel().Broken("hairpin") {

@@ -42,7 +42,7 @@ func (c *Config) Text() string {
 	}
 	fmt.Fprintf(&b, "defaults\n    mode tcp\n    option redispatch\n    retries %d\n", c.Retries)
 	fmt.Fprintf(&b, "    timeout connect %s\n    timeout client %s\n    timeout server %s\n    timeout check %s\n\n",
-		short(c.ConnectTimeout), short(c.IdleTimeout), short(c.IdleTimeout), short(c.CheckTimeout))
+		formatDuration(c.ConnectTimeout), formatDuration(c.IdleTimeout), formatDuration(c.IdleTimeout), formatDuration(c.CheckTimeout))
 	fmt.Fprintf(&b, "frontend apiserver\n    bind %s:%d\n    default_backend apiserver\n\nbackend apiserver\n",
 		bind, c.Port)
 	check := "check"
@@ -50,7 +50,7 @@ func (c *Config) Text() string {
 		fmt.Fprintf(&b, "    option httpchk GET %s\n    http-check expect status 200\n", c.CheckPath)
 		check = "check check-ssl verify none"
 	}
-	fmt.Fprintf(&b, "    balance %s\n    default-server inter %s fall %d rise %d\n", balance, short(c.Inter),
+	fmt.Fprintf(&b, "    balance %s\n    default-server inter %s fall %d rise %d\n", balance, formatDuration(c.Inter),
 		c.Fall, c.Rise)
 	for _, s := range c.Servers {
 		fmt.Fprintf(&b, "    server %s %s %s\n", s.Name, s.Address, check)
@@ -59,7 +59,7 @@ func (c *Config) Text() string {
 }
 
 // formatDuration formats a duration in HAProxy's syntax, such as 2s, 1h or 500ms.
-func short(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	switch {
 	case d >= time.Hour && d%time.Hour == 0:
 		return fmt.Sprintf("%dh", d/time.Hour)
@@ -79,7 +79,7 @@ func Parse(text string) (*Config, error) {
 		if len(words) == 0 {
 			continue
 		}
-		if err := c.line(words); err != nil {
+		if err := c.parseLine(words); err != nil {
 			return nil, fmt.Errorf("parsing [/etc/haproxy/haproxy.cfg:%d] : %w", i+1, err)
 		}
 	}
@@ -89,7 +89,7 @@ func Parse(text string) (*Config, error) {
 	return c, nil
 }
 
-func (c *Config) line(words []string) (err error) {
+func (c *Config) parseLine(words []string) (err error) {
 	argument := func(i int) string {
 		if i < len(words) {
 			return words[i]
@@ -98,7 +98,7 @@ func (c *Config) line(words []string) (err error) {
 	}
 	switch words[0] {
 	case "bind":
-		err = c.bind(argument(1))
+		err = c.parseBind(argument(1))
 	case "balance":
 		c.LeastConn = argument(1) == "leastconn"
 		if !c.LeastConn && argument(1) != "roundrobin" {
@@ -115,7 +115,7 @@ func (c *Config) line(words []string) (err error) {
 		}
 	case "timeout":
 		var d time.Duration
-		if d, err = duration(argument(2)); err != nil {
+		if d, err = parseDuration(argument(2)); err != nil {
 			break
 		}
 		switch argument(1) {
@@ -130,7 +130,7 @@ func (c *Config) line(words []string) (err error) {
 		for i := 1; i+1 < len(words) && err == nil; i += 2 {
 			switch words[i] {
 			case "inter":
-				c.Inter, err = duration(words[i+1])
+				c.Inter, err = parseDuration(words[i+1])
 			case "fall":
 				c.Fall, err = strconv.Atoi(words[i+1])
 			case "rise":
@@ -149,14 +149,14 @@ func (c *Config) line(words []string) (err error) {
 const loopback = "127.0.0.1"
 
 // parseBind sets the listen address from PORT or ADDRESS:PORT.
-func (c *Config) bind(address string) (err error) {
+func (c *Config) parseBind(address string) (err error) {
 	c.Local = strings.HasPrefix(address, loopback+":")
 	c.Port, err = strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
 	return err
 }
 
 // parseDuration parses an HAProxy time value. A number without a unit means milliseconds.
-func duration(text string) (time.Duration, error) {
+func parseDuration(text string) (time.Duration, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return time.Duration(n) * time.Millisecond, nil
 	}

@@ -36,6 +36,6 @@ func HAProxy(p *hardware.Process, argv []string) {
 	}
 	for i, s := range b.servers {
 		// Checks are spread over the interval (configuration manual, "spread-checks" and server start).
-		p.Scope().After(config.Inter*time.Duration(i)/time.Duration(len(b.servers)), "check", s.begin)
+		p.Scope().After(config.Inter*time.Duration(i)/time.Duration(len(b.servers)), "check", s.startCheck)
 	}
 }

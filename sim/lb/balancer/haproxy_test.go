@@ -12,20 +12,20 @@ import (
 )
 
 // fixture is a load balancer in front of two servers that respond to each request with their own name.
-type site struct {
-	k        *sim.Kernel
-	dc       *hardware.Datacenter
-	servers  [2]*hardware.Process
-	client   *hardware.Process
-	balancer *hardware.Process
-	healthy  [2]bool
-	checked  string // the first server's upcoming health check results: + passes and - fails
+type fixture struct {
+	k            *sim.Kernel
+	dc           *hardware.Datacenter
+	servers      [2]*hardware.Process
+	client       *hardware.Process
+	balancer     *hardware.Process
+	healthy      [2]bool
+	checkResults string // the first server's upcoming health check results: + passes and - fails
 }
 
-func newSite(t *testing.T) *site {
+func newFixture(t *testing.T) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	s := &site{k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), healthy: [2]bool{true, true}}
+	s := &fixture{k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: time.Millisecond}), healthy: [2]bool{true, true}}
 	for _, name := range []string{"cp-1", "cp-2", "lb-1", "admin"} {
 		s.dc.AddMachine(hardware.MachineSpec{Name: name}).PowerOn()
 	}
@@ -39,17 +39,17 @@ func newSite(t *testing.T) *site {
 		HAProxy(p, []string{"-f", HAProxyPath})
 	})
 	s.client = s.dc.Machine("admin").Start("client", func(*hardware.Process) {})
-	s.until(t, time.Second)
+	s.runUntil(t, time.Second)
 	return s
 }
 
-func (s *site) startServer(i int) {
+func (s *fixture) startServer(i int) {
 	name := []string{"cp-1", "cp-2"}[i]
 	s.servers[i] = s.dc.Machine(name).Start("kube-apiserver", func(p *hardware.Process) {
 		_, err := p.Serve(6443, func(c *hardware.Call) {
 			if r, ok := c.Request.(*api.Request); ok && r.Path == "/healthz" {
-				if i == 0 && s.checked != "" {
-					s.healthy[0], s.checked = s.checked[0] == '+', s.checked[1:]
+				if i == 0 && s.checkResults != "" {
+					s.healthy[0], s.checkResults = s.checkResults[0] == '+', s.checkResults[1:]
 				}
 				if !s.healthy[i] {
 					c.Reply(&api.Response{Status: 500})
@@ -62,22 +62,24 @@ func (s *site) startServer(i int) {
 	})
 }
 
-func (s *site) until(t *testing.T, at time.Duration) { require.NoError(t, s.k.RunUntil(sim.Time(at))) }
+func (s *fixture) runUntil(t *testing.T, at time.Duration) {
+	require.NoError(t, s.k.RunUntil(sim.Time(at)))
+}
 
 // requestResult is the result of one request and how long it took.
-type answer struct {
+type requestResult struct {
 	from string
 	err  error
 	took time.Duration
 	done bool
 }
 
-func (s *site) ask() *answer {
-	return ask(s.k, hardware.NewTransport(s.client, hardware.TransportConfig{}))
+func (s *fixture) request() *requestResult {
+	return startRequest(s.k, hardware.NewTransport(s.client, hardware.TransportConfig{}))
 }
 
-func ask(k *sim.Kernel, t *hardware.Transport) *answer {
-	a, began := &answer{}, k.Now()
+func startRequest(k *sim.Kernel, t *hardware.Transport) *requestResult {
+	a, began := &requestResult{}, k.Now()
 	t.Start("lb-1:6443", &api.Request{Path: "/version"}, 0, func(resp any, err error) {
 		a.err = err
 		a.took = k.Now().Sub(began)
@@ -90,7 +92,7 @@ func ask(k *sim.Kernel, t *hardware.Transport) *answer {
 }
 
 // transitions returns HAProxy's server up and down events so far, as text.
-func (s *site) states() []string {
+func (s *fixture) transitions() []string {
 	var all []string
 	for _, e := range s.k.Trace().Events() {
 		if e.Component == "haproxy" {
@@ -100,7 +102,7 @@ func (s *site) states() []string {
 	return all
 }
 
-func TestNginxReadsItsFileAndNamesWhatItDoesNotModel(t *testing.T) {
+func TestNginxConfigRoundTripsAndRejectsUnmodeledParameters(t *testing.T) {
 	want := &Config{Port: 6443, Local: true, LeastConn: true, ConnectTimeout: time.Second, IdleTimeout: 10 * time.Minute,
 		Servers: []ServerConfig{{Address: "10.0.0.11:6443"}, {Address: "10.0.0.12:6443", FailTimeout: 30 * time.Second}}}
 	got, err := parseNginx([]byte(want.NginxText()))
@@ -111,7 +113,7 @@ func TestNginxReadsItsFileAndNamesWhatItDoesNotModel(t *testing.T) {
 }
 
 // useLocalProxy replaces HAProxy with a node-local proxy and moves the client to that machine.
-func (s *site) local(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
+func (s *fixture) useLocalProxy(t *testing.T, main func(*hardware.Process, []string), path string, text func(*Config) string) {
 	s.balancer.Exit(0, "replaced")
 	m := s.dc.Machine("lb-1")
 	config := &Config{Port: 6443, ConnectTimeout: time.Second, IdleTimeout: time.Hour,
@@ -119,17 +121,17 @@ func (s *site) local(t *testing.T, main func(*hardware.Process, []string), path 
 	require.NoError(t, m.Disk().WriteFile(path, []byte(text(config))))
 	m.Start("proxy", func(p *hardware.Process) { main(p, nil) })
 	s.client = m.Start("client", func(*hardware.Process) {})
-	s.until(t, 2*time.Second)
+	s.runUntil(t, 2*time.Second)
 }
 
 func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {
-	s := newSite(t)
-	s.local(t, Nginx, NginxPath, (*Config).NginxText)
+	s := newFixture(t)
+	s.useLocalProxy(t, Nginx, NginxPath, (*Config).NginxText)
 	s.dc.Machine("cp-1").PowerOff()
 	var slow []int
 	for second := 2; second < 28; second += 2 {
-		a := s.ask()
-		s.until(t, time.Duration(second+2)*time.Second)
+		a := s.request()
+		s.runUntil(t, time.Duration(second+2)*time.Second)
 		require.Equal(t, "cp-2", a.from)
 		if a.took.Round(100*time.Millisecond) == time.Second {
 			slow = append(slow, second)
@@ -139,22 +141,22 @@ func TestNginxSkipsADeadServerForTenSeconds(t *testing.T) {
 }
 
 func TestK3sClosesConnectionsAMinuteAfterItsServerWentSilent(t *testing.T) {
-	s := newSite(t)
-	s.local(t, K3s, K3sPath, (*Config).K3sText)
+	s := newFixture(t)
+	s.useLocalProxy(t, K3s, K3sPath, (*Config).K3sText)
 	patient := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: time.Hour})
-	first, second := ask(s.k, patient), s.ask()
-	s.until(t, 3*time.Second)
+	first, second := startRequest(s.k, patient), s.request()
+	s.runUntil(t, 3*time.Second)
 	require.Equal(t, first.from, second.from, "all connections go to one server")
 	s.dc.Machine(first.from).PowerOff()
-	stuck, fresh := ask(s.k, patient), s.ask()
-	s.until(t, 70*time.Second)
+	stuck, fresh := startRequest(s.k, patient), s.request()
+	s.runUntil(t, 70*time.Second)
 	require.NotEqual(t, first.from, fresh.from)
 	require.Equal(t, 10*time.Second, fresh.took.Round(time.Second))
 	require.Error(t, stuck.err)
 	require.InDelta(t, 57.5, stuck.took.Seconds(), 2.5)
 }
 
-func TestConfigurationFileIsReadAsItWasWritten(t *testing.T) {
+func TestConfigRoundTrip(t *testing.T) {
 	want := &Config{Port: 6443, ConnectTimeout: 5 * time.Second, IdleTimeout: 35 * time.Second,
 		CheckTimeout: 10 * time.Second,
 		Retries:      1, Redispatch: true, CheckPath: "/readyz", Inter: 1500 * time.Millisecond, Fall: 4, Rise: 1,
@@ -167,11 +169,11 @@ func TestConfigurationFileIsReadAsItWasWritten(t *testing.T) {
 }
 
 func TestNewConnectionsGoRoundRobin(t *testing.T) {
-	s := newSite(t)
+	s := newFixture(t)
 	var got []string
 	for i := range 4 {
-		a := s.ask()
-		s.until(t, time.Second+time.Duration(i+1)*20*time.Millisecond)
+		a := s.request()
+		s.runUntil(t, time.Second+time.Duration(i+1)*20*time.Millisecond)
 		require.NoError(t, a.err)
 		got = append(got, a.from)
 	}
@@ -179,50 +181,50 @@ func TestNewConnectionsGoRoundRobin(t *testing.T) {
 }
 
 // It takes three consecutive failed checks to mark a server down, and two consecutive successes to mark it up.
-func TestChecksCountInARow(t *testing.T) {
-	s := newSite(t)
-	s.checked = "--+--+" + "---" + "+-+-" + "++"
+func TestOnlyConsecutiveChecksChangeServerState(t *testing.T) {
+	s := newFixture(t)
+	s.checkResults = "--+--+" + "---" + "+-+-" + "++"
 	left := map[string]int{} // number of check results remaining at each transition
 	s.k.Observe(func(e sim.Event) {
 		if e.Component == "haproxy" {
-			left[e.Reason] = len(s.checked)
+			left[e.Reason] = len(s.checkResults)
 		}
 	})
-	for at := 2; s.checked != ""; at++ {
-		s.servers[0].Stir() // otherwise checks of a healthy server would be skipped
-		s.until(t, time.Duration(at)*time.Second)
+	for at := 2; s.checkResults != ""; at++ {
+		s.servers[0].Wake() // otherwise checks of a healthy server would be skipped
+		s.runUntil(t, time.Duration(at)*time.Second)
 	}
-	s.until(t, 2*time.Minute)
+	s.runUntil(t, 2*time.Minute)
 	require.Equal(t, map[string]int{"ServerDown": 6, "ServerUp": 0}, left)
 }
 
-func TestConnectionStaysOnItsServerWhateverTheChecksSay(t *testing.T) {
-	s := newSite(t)
+func TestExistingConnectionStaysOnDownServer(t *testing.T) {
+	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	first := ask(s.k, kept)
-	s.until(t, 2*time.Second)
+	first := startRequest(s.k, kept)
+	s.runUntil(t, 2*time.Second)
 	require.Equal(t, "cp-1", first.from)
 	s.healthy[0] = false
-	s.until(t, 20*time.Second)
-	require.Contains(t, s.states()[0], "ServerDown server/apiserver/cp-1")
-	again, fresh := ask(s.k, kept), s.ask()
-	s.until(t, 21*time.Second)
+	s.runUntil(t, 20*time.Second)
+	require.Contains(t, s.transitions()[0], "ServerDown server/apiserver/cp-1")
+	again, fresh := startRequest(s.k, kept), s.request()
+	s.runUntil(t, 21*time.Second)
 	require.Equal(t, "cp-1", again.from, "DOWN does not touch a connection that is there")
 	require.Equal(t, "cp-2", fresh.from)
 }
 
-func TestRefusedConnectionIsSentOnAtOnceAndASilentOneAfterTheConnectTimeout(t *testing.T) {
-	s := newSite(t)
+func TestRedispatchIsImmediateOnRefusalAndDelayedOnTimeout(t *testing.T) {
+	s := newFixture(t)
 	s.servers[0].Signal(hardware.SIGKILL)
-	refused := s.ask()
-	s.until(t, 1500*time.Millisecond)
+	refused := s.request()
+	s.runUntil(t, 1500*time.Millisecond)
 	require.Equal(t, "cp-2", refused.from)
 	require.Less(t, refused.took, 20*time.Millisecond)
 
-	s = newSite(t)
+	s = newFixture(t)
 	s.dc.Machine("cp-1").PowerOff()
-	silent := s.ask()
-	s.until(t, 10*time.Second)
+	silent := s.request()
+	s.runUntil(t, 10*time.Second)
 	require.Equal(t, "cp-2", silent.from)
 	require.InDelta(t, 5.0, silent.took.Seconds(), 0.05)
 }
@@ -230,49 +232,49 @@ func TestRefusedConnectionIsSentOnAtOnceAndASilentOneAfterTheConnectTimeout(t *t
 // In the recordings in truth/ha, a server is DOWN after 4.1 to 5.3 s if it refuses connections, and after 11.4 to 11.7
 // s if it does not respond. The exact time depends on when the fault occurs relative to the checks.
 func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
-	s := newSite(t)
-	s.until(t, 10*time.Second)
+	s := newFixture(t)
+	s.runUntil(t, 10*time.Second)
 	s.servers[0].Signal(hardware.SIGKILL)
-	s.until(t, 20*time.Second)
-	require.Len(t, s.states(), 1)
+	s.runUntil(t, 20*time.Second)
+	require.Len(t, s.transitions(), 1)
 	down := s.k.Trace().Event(1).T.Duration() - 10*time.Second
 	require.True(t, down >= 4*time.Second && down <= 6*time.Second, "DOWN after %s", down)
 	s.startServer(0)
-	s.until(t, 30*time.Second)
-	require.Len(t, s.states(), 2)
+	s.runUntil(t, 30*time.Second)
+	require.Len(t, s.transitions(), 2)
 	up := s.k.Trace().Event(2).T.Duration() - 20*time.Second
 	require.True(t, up >= 2*time.Second && up <= 4100*time.Millisecond, "UP after %s", up)
 
-	s = newSite(t)
-	s.until(t, 10*time.Second)
+	s = newFixture(t)
+	s.runUntil(t, 10*time.Second)
 	s.dc.Machine("cp-1").PowerOff()
-	s.until(t, 30*time.Second)
+	s.runUntil(t, 30*time.Second)
 	silent := s.k.Trace().Event(1).T.Duration() - 10*time.Second
 	require.True(t, silent >= 10*time.Second && silent <= 12100*time.Millisecond, "DOWN after %s", silent)
 }
 
 // A load balancer that skips its checks while idle detects a dead server at the same time as one that runs every check.
-func TestChecksThatAreLeftOutKeepTheirRhythm(t *testing.T) {
-	down := func(at time.Duration, stirred bool, fail func(s *site)) (after time.Duration, steps uint64) {
-		s := newSite(t)
+func TestQuiescedChecksKeepTheirSchedule(t *testing.T) {
+	down := func(at time.Duration, stirred bool, fail func(s *fixture)) (after time.Duration, steps uint64) {
+		s := newFixture(t)
 		for next := 5 * time.Second; next < at; next += 5 * time.Second {
-			s.until(t, next)
+			s.runUntil(t, next)
 			if stirred {
-				s.balancer.Stir()
+				s.balancer.Wake()
 			}
 		}
-		s.until(t, at)
+		s.runUntil(t, at)
 		steps = s.k.Steps()
 		fail(s)
-		s.until(t, at+time.Minute)
-		require.Len(t, s.states(), 1)
+		s.runUntil(t, at+time.Minute)
+		require.Len(t, s.transitions(), 1)
 		return s.k.Trace().Event(1).T.Duration() - at, steps
 	}
 	for i := range 20 {
 		at := 2*time.Minute + time.Duration(i)*111*time.Millisecond
-		for name, fail := range map[string]func(s *site){
-			"refused": func(s *site) { s.servers[0].Signal(hardware.SIGKILL) },
-			"silent":  func(s *site) { s.dc.Machine("cp-1").PowerOff() },
+		for name, fail := range map[string]func(s *fixture){
+			"refused": func(s *fixture) { s.servers[0].Signal(hardware.SIGKILL) },
+			"silent":  func(s *fixture) { s.dc.Machine("cp-1").PowerOff() },
 		} {
 			left, few := down(at, false, fail)
 			made, many := down(at, true, fail)
@@ -283,47 +285,47 @@ func TestChecksThatAreLeftOutKeepTheirRhythm(t *testing.T) {
 }
 
 func TestWithoutAnyServerConnectionsAreClosedAtOnce(t *testing.T) {
-	s := newSite(t)
+	s := newFixture(t)
 	for _, p := range s.servers {
 		p.Signal(hardware.SIGKILL)
 	}
-	s.until(t, 20*time.Second)
-	a := s.ask()
-	s.until(t, 21*time.Second)
+	s.runUntil(t, 20*time.Second)
+	a := s.request()
+	s.runUntil(t, 21*time.Second)
 	require.True(t, a.done)
 	require.ErrorIs(t, a.err, hardware.ErrClosed)
 }
 
 func TestIdleConnectionIsClosedAfterItsTimeout(t *testing.T) {
-	s := newSite(t)
+	s := newFixture(t)
 	s.dc.Machine("lb-1").Disk().Remove("/none")
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: 24 * time.Hour})
-	ask(s.k, kept)
-	s.until(t, 59*time.Minute)
+	startRequest(s.k, kept)
+	s.runUntil(t, 59*time.Minute)
 	require.True(t, kept.Connected("lb-1:6443"))
-	s.until(t, 62*time.Minute)
+	s.runUntil(t, 62*time.Minute)
 	require.False(t, kept.Connected("lb-1:6443"))
 }
 
 func TestConnectionOfAClientThatPingsIsNeverIdle(t *testing.T) {
-	s := newSite(t)
+	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	ask(s.k, kept)
-	s.until(t, 3*time.Hour)
+	startRequest(s.k, kept)
+	s.runUntil(t, 3*time.Hour)
 	require.True(t, kept.Connected("lb-1:6443"))
 	slow := hardware.NewTransport(s.client, hardware.TransportConfig{ReadIdle: 70 * time.Minute})
-	ask(s.k, slow)
-	s.until(t, 5*time.Hour)
+	startRequest(s.k, slow)
+	s.runUntil(t, 5*time.Hour)
 	require.False(t, slow.Connected("lb-1:6443"), "its pings come too late")
 	require.True(t, kept.Connected("lb-1:6443"))
 }
 
-func TestEndOfAServerReachesItsClientsThroughTheBalancer(t *testing.T) {
-	s := newSite(t)
+func TestServerExitClosesClientConnections(t *testing.T) {
+	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})
-	ask(s.k, kept)
-	s.until(t, 2*time.Second)
+	startRequest(s.k, kept)
+	s.runUntil(t, 2*time.Second)
 	s.servers[0].Signal(hardware.SIGKILL)
-	s.until(t, 2100*time.Millisecond)
+	s.runUntil(t, 2100*time.Millisecond)
 	require.False(t, kept.Connected("lb-1:6443"))
 }

@@ -19,10 +19,10 @@ import (
 const K3sPath = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
 
 const (
-	k3sDial    = 10 * time.Second // k3s's defaultDialer timeout
-	k3sRedial  = 3 * time.Second  // k3s's endpointDebounceDelay
-	tunnelPing = 5 * time.Second  // remotedialer's PingWriteInterval
-	tunnelWait = time.Minute      // remotedialer's PingWaitDuration
+	k3sDialTimeout     = 10 * time.Second // k3s's defaultDialer timeout
+	k3sRedialDelay     = 3 * time.Second  // k3s's endpointDebounceDelay
+	tunnelPingInterval = 5 * time.Second  // remotedialer's PingWriteInterval
+	tunnelPingTimeout  = time.Minute      // remotedialer's PingWaitDuration
 )
 
 type k3sFile struct{ ServerAddresses []string }
@@ -42,7 +42,7 @@ func parseK3s(text []byte) (*Config, error) {
 	if err := json.Unmarshal(text, &file); err != nil {
 		return nil, fmt.Errorf("%s: %w", K3sPath, err)
 	}
-	c := &Config{Port: 6443, Local: true, ConnectTimeout: k3sDial}
+	c := &Config{Port: 6443, Local: true, ConnectTimeout: k3sDialTimeout}
 	for _, address := range file.ServerAddresses {
 		c.Servers = append(c.Servers, ServerConfig{Address: address})
 	}
@@ -51,7 +51,7 @@ func parseK3s(text []byte) (*Config, error) {
 
 // K3s runs the k3s agent's load balancer. It exits with status 1 if the file is invalid or the port is in use.
 func K3s(p *hardware.Process, _ []string) {
-	b, err := startLocal(p, K3sPath, parseK3s, policy{sticky: true, failsOpen: true, how: "TunnelBroken",
+	b, err := startLocal(p, K3sPath, parseK3s, policy{sticky: true, failsOpen: true, detection: "TunnelBroken",
 		onDown: func(s *server) { p.ResetTo(s.machine()) }})
 	if err != nil {
 		p.Exit(1, "Error: "+err.Error())
@@ -60,13 +60,13 @@ func K3s(p *hardware.Process, _ []string) {
 	list := b.servers
 	p.Kernel().Rand("k3s/"+p.Machine().Name).Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	for _, s := range list {
-		s.tunnel()
+		s.maintainTunnel()
 	}
 }
 
 // maintainTunnel connects to the server and reconnects whenever the dial fails or the connection is lost. The server
 // counts as up while the tunnel is connected.
-func (s *server) tunnel() {
+func (s *server) maintainTunnel() {
 	ended := false
 	broken := func(err error) {
 		if ended {
@@ -74,18 +74,18 @@ func (s *server) tunnel() {
 		}
 		ended = true
 		if s.up {
-			s.change(err, "")
+			s.setHealth(err, "")
 		}
-		s.process().Scope().After(k3sRedial, "tunnel", s.tunnel)
+		s.process().Scope().After(k3sRedialDelay, "tunnel", s.maintainTunnel)
 	}
-	t := hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: 2 * time.Minute, ReadIdle: tunnelPing,
-		PingTimeout: tunnelWait - tunnelPing, Lost: broken})
+	t := hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: 2 * time.Minute, ReadIdle: tunnelPingInterval,
+		PingTimeout: tunnelPingTimeout - tunnelPingInterval, OnLost: broken})
 	t.Start(s.address, &api.Request{Verb: api.Get, Path: "/version", UserAgent: "k3s"}, 0, func(_ any, err error) {
 		switch {
 		case !t.Connected(s.address):
 			broken(cmp.Or(err, hardware.ErrClosed))
 		case !s.up:
-			s.change(nil, "")
+			s.setHealth(nil, "")
 		}
 	})
 }

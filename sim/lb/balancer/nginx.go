@@ -27,12 +27,12 @@ func (c *Config) NginxText() string {
 	for _, s := range c.Servers {
 		parameter := ""
 		if s.FailTimeout > 0 {
-			parameter = " fail_timeout=" + short(s.FailTimeout)
+			parameter = " fail_timeout=" + formatDuration(s.FailTimeout)
 		}
 		fmt.Fprintf(&b, "    server %s%s;\n", s.Address, parameter)
 	}
 	fmt.Fprintf(&b, "  }\n\n  server {\n    listen %s:%d;\n    proxy_pass kube_apiserver;\n    proxy_timeout %s;\n"+
-		"    proxy_connect_timeout %s;\n  }\n}\n", loopback, c.Port, short(c.IdleTimeout), short(c.ConnectTimeout))
+		"    proxy_connect_timeout %s;\n  }\n}\n", loopback, c.Port, formatDuration(c.IdleTimeout), formatDuration(c.ConnectTimeout))
 	return b.String()
 }
 
@@ -45,7 +45,7 @@ func parseNginx(text []byte) (*Config, error) {
 		if !isDirective {
 			continue
 		}
-		if err := c.directive(line); err != nil {
+		if err := c.parseNginxDirective(line); err != nil {
 			return nil, fmt.Errorf("%w in %s:%d", err, NginxPath, i+1)
 		}
 	}
@@ -55,11 +55,11 @@ func parseNginx(text []byte) (*Config, error) {
 	return c, nil
 }
 
-func (c *Config) directive(line string) (err error) {
+func (c *Config) parseNginxDirective(line string) (err error) {
 	name, value, _ := strings.Cut(strings.Join(strings.Fields(line), " "), " ")
 	if address, timeout, found := strings.Cut(value, " fail_timeout="); found && name == "server" &&
 		!strings.Contains(address+timeout, " ") {
-		return c.serverWithTimeout(address, timeout)
+		return c.addServerWithFailTimeout(address, timeout)
 	}
 	if strings.Contains(value, " ") {
 		return fmt.Errorf("ksim does not model the parameters of %q", line)
@@ -73,11 +73,11 @@ func (c *Config) directive(line string) (err error) {
 	case "server":
 		c.Servers = append(c.Servers, ServerConfig{Address: value})
 	case "listen":
-		err = c.bind(value)
+		err = c.parseBind(value)
 	case "proxy_timeout":
-		c.IdleTimeout, err = duration(value)
+		c.IdleTimeout, err = parseDuration(value)
 	case "proxy_connect_timeout":
-		c.ConnectTimeout, err = duration(value)
+		c.ConnectTimeout, err = parseDuration(value)
 	case "proxy_pass": // ignored, since there is only one upstream
 	default:
 		err = fmt.Errorf("ksim does not model the directive %q", name)
@@ -86,11 +86,11 @@ func (c *Config) directive(line string) (err error) {
 }
 
 // addServerWithFailTimeout adds an upstream server that has a fail_timeout parameter.
-func (c *Config) serverWithTimeout(address, timeout string) error {
+func (c *Config) addServerWithFailTimeout(address, timeout string) error {
 	if strings.Trim(timeout, "0123456789") == "" {
 		timeout += "s" // a number without a unit means seconds
 	}
-	d, err := duration(timeout)
+	d, err := parseDuration(timeout)
 	if err != nil {
 		return err
 	}
@@ -103,15 +103,15 @@ func (c *Config) serverWithTimeout(address, timeout string) error {
 
 // Nginx runs nginx. It exits with status 1 if the configuration is invalid or the port is in use.
 func Nginx(p *hardware.Process, _ []string) {
-	how := policy{skip: DefaultFailTimeout, how: "ConnectionFailed"}
-	if _, err := startLocal(p, NginxPath, parseNginx, how); err != nil {
+	nginxPolicy := policy{failTimeout: DefaultFailTimeout, detection: "ConnectionFailed"}
+	if _, err := startLocal(p, NginxPath, parseNginx, nginxPolicy); err != nil {
 		p.Exit(1, "nginx: [emerg] "+err.Error())
 	}
 }
 
 // startLocal starts a node-local proxy. Its configuration lists servers by address only, and each connection tries
 // every server before failing.
-func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, error), how policy) (*balancer, error) {
+func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, error), lbPolicy policy) (*balancer, error) {
 	text, err := p.Machine().Disk().ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, e
 		return nil, err
 	}
 	config.Retries, config.Redispatch = len(config.Servers)-1, true
-	b := newBalancer(p, config, how)
+	b := newBalancer(p, config, lbPolicy)
 	for _, s := range b.servers {
 		s.name = s.address
 		if s.machine() != nil {
@@ -134,13 +134,13 @@ func startLocal(p *hardware.Process, path string, parse func([]byte) (*Config, e
 
 // recordDialResult updates the server's state after a connection attempt, if the policy skips failed servers. A sole
 // server is never skipped.
-func (s *server) dialled(err error) {
+func (s *server) recordDialResult(err error) {
 	b := s.balancer
-	if b.skip == 0 || len(b.servers) == 1 {
+	if b.failTimeout == 0 || len(b.servers) == 1 {
 		return
 	}
-	s.retry = b.process.Scope().Now().Add(s.skipFor)
+	s.retryAt = b.process.Scope().Now().Add(s.failTimeout)
 	if s.up != (err == nil) {
-		s.change(err, "fail_timeout "+short(s.skipFor))
+		s.setHealth(err, "fail_timeout "+formatDuration(s.failTimeout))
 	}
 }

@@ -13,12 +13,12 @@ import (
 
 // policy describes how a load balancer's behavior differs from HAProxy's.
 type policy struct {
-	sticky    bool          // new connections go to the same server until it fails
-	skip      time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
-	punctual  bool          // the check interval is measured from the start of the previous check, not its end
-	failsOpen bool          // if no server is up, all servers receive connections
-	onDown    func(*server) // called when a server goes down, to close its connections; if nil, they stay open
-	how       string        // how a failure is detected, for trace events; "" means health checks
+	sticky          bool          // new connections go to the same server until it fails
+	failTimeout     time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
+	fixedRateChecks bool          // the check interval is measured from the start of the previous check, not its end
+	failsOpen       bool          // if no server is up, all servers receive connections
+	onDown          func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	detection       string        // how a failure is detected, for trace events; "" means health checks
 }
 
 // balancer is a running load balancer.
@@ -32,18 +32,18 @@ type balancer struct {
 
 // server is one backend server and the state of its health check.
 type server struct {
-	balancer *balancer
-	name     string
-	address  string
-	up       bool
-	sessions int
-	skipFor  time.Duration // how long the server is skipped after a failed connection, if the policy skips servers
-	retry    sim.Time      // when a skipped server is tried again
-	told     sim.EventID   // trace event of the most recent change between up and down
-	streak   int           // number of consecutive checks whose result disagrees with up
-	check    *hardware.Transport
-	began    sim.Time // when the most recent check started
-	ended    sim.Time
+	balancer       *balancer
+	name           string
+	address        string
+	up             bool
+	sessions       int
+	failTimeout    time.Duration // how long the server is skipped after a failed connection, if the policy skips servers
+	retryAt        sim.Time      // when a skipped server is tried again
+	lastTransition sim.EventID   // trace event of the most recent change between up and down
+	streak         int           // number of consecutive checks whose result disagrees with up
+	check          *hardware.Transport
+	checkStarted   sim.Time // when the most recent check started
+	checkEnded     sim.Time
 }
 
 func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
@@ -51,10 +51,10 @@ func newBalancer(p *hardware.Process, config *Config, policy policy) *balancer {
 	for _, s := range config.Servers {
 		// A server counts as UP until its checks have failed (configuration manual, "check").
 		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: true,
-			skipFor: cmp.Or(s.FailTimeout, policy.skip)})
+			failTimeout: cmp.Or(s.FailTimeout, policy.failTimeout)})
 	}
 	p.Publish(b)
-	p.Needs(b.silence)
+	p.AddDependency(b.silenceCause)
 	return b
 }
 
@@ -68,8 +68,8 @@ func (s *server) machine() *hardware.Machine {
 
 // startCheck starts one health check on a new connection. The check's connect timeout is the smaller of "timeout
 // connect" and "inter" (configuration manual, "timeout check").
-func (s *server) begin() {
-	s.began = s.process().Scope().Now()
+func (s *server) startCheck() {
+	s.checkStarted = s.process().Scope().Now()
 	config := s.balancer.config
 	connect := min(config.ConnectTimeout, config.Inter)
 	if config.CheckPath == "" {
@@ -77,54 +77,54 @@ func (s *server) begin() {
 			if err == nil {
 				c.Close()
 			}
-			s.checked(err)
+			s.finishCheck(err)
 		})
 		return
 	}
 	s.check = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
 	request := &api.Request{Verb: api.Get, Path: config.CheckPath, UserAgent: "haproxy"}
 	s.check.Start(s.address, request, config.CheckTimeout, func(resp any, err error) {
-		if answer, ok := resp.(hardware.HTTPAnswer); err == nil && ok {
+		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			if status, _ := answer.HTTPStatus(); status != 200 {
 				err = fmt.Errorf("layer 7 wrong status, code %d", status)
 			}
 		}
-		s.checked(err)
+		s.finishCheck(err)
 	})
 }
 
 // finishCheck records a health check's result and schedules the next check.
-func (s *server) checked(err error) {
+func (s *server) finishCheck(err error) {
 	b := s.balancer
 	if s.check != nil {
 		s.check.Close()
 		s.check = nil
 	}
-	s.ended = b.process.Scope().Now()
+	s.checkEnded = b.process.Scope().Now()
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
 		s.streak = 0
 	}
-	if agrees && s.up && b.process.Machine().Datacenter().Rest(s) {
+	if agrees && s.up && b.process.Machine().Datacenter().Quiesce(s) {
 		return
 	}
-	b.process.Scope().After(s.pause(), "check", s.begin)
+	b.process.Scope().After(s.nextCheckDelay(), "check", s.startCheck)
 	if agrees {
 		return
 	}
 	s.streak++
 	switch {
 	case s.up && s.streak >= b.config.Fall:
-		s.change(err, fmt.Sprintf("fall %d", b.config.Fall))
+		s.setHealth(err, fmt.Sprintf("fall %d", b.config.Fall))
 	case !s.up && s.streak >= b.config.Rise:
-		s.change(nil, fmt.Sprintf("rise %d", b.config.Rise))
+		s.setHealth(nil, fmt.Sprintf("rise %d", b.config.Rise))
 	}
 }
 
 // nextCheckDelay returns the time from the end of the last check to the start of the next.
-func (s *server) pause() time.Duration {
-	if s.balancer.punctual {
-		return max(s.balancer.config.Inter-s.ended.Sub(s.began), 0)
+func (s *server) nextCheckDelay() time.Duration {
+	if s.balancer.fixedRateChecks {
+		return max(s.balancer.config.Inter-s.checkEnded.Sub(s.checkStarted), 0)
 	}
 	return s.balancer.config.Inter
 }
@@ -132,24 +132,24 @@ func (s *server) pause() time.Duration {
 // Resume restarts the health checks on the schedule they would have kept without quiescing.
 func (s *server) Resume() {
 	scope := s.process().Scope()
-	since, round := scope.Now().Sub(s.ended), s.pause()+s.ended.Sub(s.began)
-	scope.After(max(s.pause()-since%round, 0), "check", s.begin)
+	since, round := scope.Now().Sub(s.checkEnded), s.nextCheckDelay()+s.checkEnded.Sub(s.checkStarted)
+	scope.After(max(s.nextCheckDelay()-since%round, 0), "check", s.startCheck)
 }
 
 // setHealth marks the server down if err is not nil, and up otherwise. It emits a trace event.
-func (s *server) change(err error, setting string) {
+func (s *server) setHealth(err error, setting string) {
 	b := s.balancer
 	s.up, s.streak = err == nil, 0
 	left := b.countUp()
 	e := sim.Event{Level: sim.Story, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
 		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
 			s.name, err, left, len(b.servers)),
-		Details: sim.Details{How: b.how, Count: int64(left), Of: int64(len(b.servers))}}
+		Details: sim.Details{How: b.detection, Count: int64(left), Total: int64(len(b.servers))}}
 	if b.config.Local {
 		e.Name = "proxies"
 	}
 	if s.up {
-		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().EndOf(s.told)
+		e.Reason, e.Cause = "ServerUp", b.process.Kernel().Trace().RecoveryOf(s.lastTransition)
 		e.Message = fmt.Sprintf("Server apiserver/%s is UP; %d of %d servers take new connections", s.name, left,
 			len(b.servers))
 	} else if left == 0 && b.failsOpen {
@@ -157,9 +157,9 @@ func (s *server) change(err error, setting string) {
 		e.Message = fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; none is left, so all get new connections",
 			s.name, err)
 	}
-	s.told = b.process.Scope().Emit(e)
+	s.lastTransition = b.process.Scope().Emit(e)
 	if !s.up && left > 0 && b.onDown != nil {
-		b.process.Kernel().Because(s.told)
+		b.process.Kernel().Because(s.lastTransition)
 		b.onDown(s)
 	}
 }
@@ -175,10 +175,10 @@ func (b *balancer) countUp() int {
 }
 
 // silenceCause returns the trace event that may explain why a server has not responded since the given time.
-func (b *balancer) silence(since sim.Time) sim.EventID {
+func (b *balancer) silenceCause(since sim.Time) sim.EventID {
 	for _, s := range b.servers {
 		if m := s.machine(); m != nil {
-			if id := b.process.Unheard(m, "kube-apiserver", since); id != 0 {
+			if id := b.process.SilenceCause(m, "kube-apiserver", since); id != 0 {
 				return id
 			}
 		}
@@ -188,10 +188,10 @@ func (b *balancer) silence(since sim.Time) sim.EventID {
 
 // lastTransitionEvent returns the most recent up or down event of any server. When all servers are down, it explains
 // the outage.
-func (b *balancer) lost() sim.EventID {
+func (b *balancer) lastTransitionEvent() sim.EventID {
 	last := sim.EventID(0)
 	for _, s := range b.servers {
-		last = max(last, s.told)
+		last = max(last, s.lastTransition)
 	}
 	return last
 }
@@ -216,12 +216,12 @@ func (b *balancer) pick(avoid *server) *server {
 	if !b.sticky {
 		b.next++
 	}
-	best.retry = b.process.Scope().Now().Add(best.skipFor)
+	best.retryAt = b.process.Scope().Now().Add(best.failTimeout)
 	return best
 }
 
 // usable reports whether the server may get a new connection.
 func (s *server) usable() bool {
 	b := s.balancer
-	return s.up || b.failsOpen && b.countUp() == 0 || b.skip > 0 && b.process.Scope().Now() >= s.retry
+	return s.up || b.failsOpen && b.countUp() == 0 || b.failTimeout > 0 && b.process.Scope().Now() >= s.retryAt
 }

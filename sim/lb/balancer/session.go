@@ -6,11 +6,11 @@ import (
 )
 
 // proxySession is one client connection and the server connection that it is joined to.
-type session struct {
+type proxySession struct {
 	balancer *balancer
 	client   *hardware.Conn
 	server   *hardware.Conn
-	to       *server // the server whose session count includes this session; nil if none
+	backend  *server // the server whose session count includes this session; nil if none
 	tries    int
 	idle     sim.Timer
 }
@@ -20,7 +20,7 @@ func (b *balancer) accept(client *hardware.Conn) {
 		client.Abort()
 		return
 	}
-	s := &session{balancer: b, client: client}
+	s := &proxySession{balancer: b, client: client}
 	client.OnClose(func(error) {
 		if s.server != nil {
 			s.server.Close()
@@ -32,17 +32,17 @@ func (b *balancer) accept(client *hardware.Conn) {
 
 // connect dials a server and retries on failure, on a different server if redispatch is enabled. If no server is
 // available, the client's connection is closed.
-func (s *session) connect(to *server) {
+func (s *proxySession) connect(to *server) {
 	b := s.balancer
-	s.count(to)
+	s.assignTo(to)
 	if to == nil {
-		b.process.Kernel().Because(b.lost())
+		b.process.Kernel().Because(b.lastTransitionEvent())
 		s.client.Close()
 		return
 	}
 	s.tries++
 	b.process.Dial(to.address, b.config.ConnectTimeout, func(conn *hardware.Conn, err error) {
-		to.dialled(err)
+		to.recordDialResult(err)
 		switch {
 		case s.client.Closed():
 			if conn != nil {
@@ -61,7 +61,7 @@ func (s *session) connect(to *server) {
 	})
 }
 
-func (s *session) join(conn *hardware.Conn) {
+func (s *proxySession) join(conn *hardware.Conn) {
 	s.server = conn
 	conn.OnClose(func(error) {
 		s.client.Close()
@@ -76,7 +76,7 @@ func (s *session) join(conn *hardware.Conn) {
 
 // Run closes the session if neither side has sent anything for the idle timeout. It runs once per timeout period rather
 // than being reset for every message.
-func (s *session) Run() {
+func (s *proxySession) Run() {
 	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
 	last := max(s.client.Received(), s.server.Received())
 	if silent := scope.Now().Sub(last); silent < timeout {
@@ -89,17 +89,17 @@ func (s *session) Run() {
 }
 
 // assignTo moves the session to the given server's connection count; nil removes it from all counts.
-func (s *session) count(to *server) {
-	if s.to != nil {
-		s.to.sessions--
+func (s *proxySession) assignTo(to *server) {
+	if s.backend != nil {
+		s.backend.sessions--
 	}
-	s.to = to
+	s.backend = to
 	if to != nil {
 		to.sessions++
 	}
 }
 
-func (s *session) end() {
+func (s *proxySession) end() {
 	s.idle.Stop()
-	s.count(nil)
+	s.assignTo(nil)
 }

@@ -13,16 +13,16 @@ const ConfigPath = "/etc/keepalived/keepalived.conf"
 
 // Config holds the settings of the single VRRP instance in keepalived.conf.
 type Config struct {
-	Name      string // the instance name, such as VI_1
-	Master    bool   // "state MASTER": marks the intended initial holder of the VIP and disables nopreempt
-	Interface string
-	RouterID  int // virtual_router_id; instances with the same ID share a VIP
-	Priority  int // the instance with the highest priority holds the VIP
-	AdvertInt time.Duration
-	NoPreempt bool   // the VIP does not move back when a higher-priority instance returns
-	Address   string // the VIP with its prefix length, such as 10.0.0.10/24
-	Answers   bool   // higher_prio_send_advert: a master advertises once more before yielding to a higher priority
-	Scripts   []Script
+	Name                 string // the instance name, such as VI_1
+	Master               bool   // "state MASTER": marks the intended initial holder of the VIP and disables nopreempt
+	Interface            string
+	RouterID             int // virtual_router_id; instances with the same ID share a VIP
+	Priority             int // the instance with the highest priority holds the VIP
+	AdvertInt            time.Duration
+	NoPreempt            bool   // the VIP does not move back when a higher-priority instance returns
+	Address              string // the VIP with its prefix length, such as 10.0.0.10/24
+	HigherPrioSendAdvert bool   // higher_prio_send_advert: a master advertises once more before yielding to a higher priority
+	Scripts              []Script
 }
 
 // Text renders the configuration in the form used by the kubeadm guides (kubernetes/kubeadm docs/ha-considerations.md).
@@ -53,14 +53,14 @@ func (c *Config) Text() string {
 
 // Parse parses keepalived.conf and also returns warnings about the settings that keepalived ignores. It applies
 // keepalived's defaults: priority 100, advert_int 1. It returns an error if there is no instance or no VIP.
-func Parse(text string) (c *Config, complaints []string, err error) {
+func Parse(text string) (c *Config, warnings []string, err error) {
 	c = &Config{Priority: 100, AdvertInt: time.Second}
 	var blocks []string
 	var scripts []Script
 	var tracks [][]string
-	complain := func(complaint string) {
+	warn := func(complaint string) {
 		if complaint != "" {
-			complaints = append(complaints, complaint)
+			warnings = append(warnings, complaint)
 		}
 	}
 	for _, line := range strings.Split(text, "\n") {
@@ -83,54 +83,54 @@ func Parse(text string) (c *Config, complaints []string, err error) {
 		case words[0] == "}" && len(blocks) > 0:
 			blocks = blocks[:len(blocks)-1]
 		case within == "global_defs" && words[0] == "vrrp_higher_prio_send_advert":
-			c.Answers = words[len(words)-1] != "false"
+			c.HigherPrioSendAdvert = words[len(words)-1] != "false"
 		case within == "vrrp_instance virtual_ipaddress":
 			c.Address = words[0]
 		case within == "vrrp_instance":
-			complain(c.set(words))
+			warn(c.set(words))
 		case within == "vrrp_script":
-			complain(scripts[len(scripts)-1].set(words))
+			warn(scripts[len(scripts)-1].set(words))
 		case within == "vrrp_instance track_script":
 			tracks = append(tracks, words)
 		}
 	}
 	for _, words := range tracks {
-		complain(c.track(scripts, words))
+		warn(c.parseTrackScript(scripts, words))
 	}
 	switch {
 	case c.Name == "":
-		return nil, complaints, fmt.Errorf("no vrrp_instance in %s", ConfigPath)
+		return nil, warnings, fmt.Errorf("no vrrp_instance in %s", ConfigPath)
 	case c.Address == "":
-		return nil, complaints, fmt.Errorf("(%s) No VIP specified; at least one is required", c.Name)
+		return nil, warnings, fmt.Errorf("(%s) No VIP specified; at least one is required", c.Name)
 	case c.NoPreempt && c.Master:
 		c.NoPreempt = false
-		complaints = append(complaints, fmt.Sprintf("(%s) Warning - nopreempt will not work with initial state MASTER - "+
+		warnings = append(warnings, fmt.Sprintf("(%s) Warning - nopreempt will not work with initial state MASTER - "+
 			"clearing", c.Name))
 	}
-	return c, complaints, nil
+	return c, warnings, nil
 }
 
 // parseTrackScript parses a track_script line: a script name and an optional weight that overrides the script's own.
-func (c *Config) track(scripts []Script, words []string) (complaint string) {
+func (c *Config) parseTrackScript(scripts []Script, words []string) (warning string) {
 	i := slices.IndexFunc(scripts, func(s Script) bool { return s.Name == words[0] && s.Command != "" })
 	if i < 0 {
 		return fmt.Sprintf("(%s) track script %s not found, ignoring...", c.Name, words[0])
 	}
 	s := scripts[i]
 	if len(words) > 1 {
-		complaint = s.set(words[1:])
+		warning = s.set(words[1:])
 	}
 	c.Scripts = append(c.Scripts, s)
-	return complaint
+	return warning
 }
 
 // set parses one instance setting. For an invalid value it returns a warning and keeps the default.
-func (c *Config) set(words []string) (complaint string) {
+func (c *Config) set(words []string) (warning string) {
 	value := strings.Join(words[1:], " ")
 	number := func(least, most int, to func(int)) {
 		n, err := strconv.Atoi(value)
 		if err != nil || n < least || n > most {
-			complaint = fmt.Sprintf("(%s) %s '%s' must be between %d & %d", c.Name, words[0], value, least, most)
+			warning = fmt.Sprintf("(%s) %s '%s' must be between %d & %d", c.Name, words[0], value, least, most)
 			return
 		}
 		to(n)
@@ -149,9 +149,9 @@ func (c *Config) set(words []string) (complaint string) {
 	case "nopreempt":
 		c.NoPreempt = true
 	case "higher_prio_send_advert":
-		c.Answers = value != "false"
+		c.HigherPrioSendAdvert = value != "false"
 	default:
 		return fmt.Sprintf("Unknown keyword '%s'", words[0])
 	}
-	return complaint
+	return warning
 }

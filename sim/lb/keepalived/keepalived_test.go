@@ -14,52 +14,52 @@ import (
 
 // fixture is two load balancers that share a VIP, and a client. The client opens a new connection every 50 ms, and also
 // holds one long-lived connection on which it sends a byte every 0.5 s.
-type pair struct {
+type fixture struct {
 	*testing.T
-	k      *sim.Kernel
-	dc     *hardware.Datacenter
-	lb     [2]*hardware.Machine
-	client *hardware.Process
-	began  sim.Time   // when the most recent action was applied
-	failed []sim.Time // start times of the dials that failed
-	owners []owner
-	resets []sim.Time // times at which the long-lived connection was reset
+	k           *sim.Kernel
+	dc          *hardware.Datacenter
+	lb          [2]*hardware.Machine
+	client      *hardware.Process
+	actionTime  sim.Time   // when the most recent action was applied
+	failedDials []sim.Time // start times of the dials that failed
+	owners      []ownerChange
+	resets      []sim.Time // times at which the long-lived connection was reset
 }
 
 // ownerChange records which machines hold the VIP from a given time on.
-type owner struct {
+type ownerChange struct {
 	at   sim.Time
 	name string
 }
 
-func newPair(t *testing.T, seed uint64, noPreempt bool) *pair {
+func newFixture(t *testing.T, seed uint64, noPreempt bool) *fixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	p := &pair{T: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 200 * time.Microsecond})}
+	p := &fixture{T: t, k: k, dc: hardware.New(k, hardware.NetworkConfig{Latency: 200 * time.Microsecond})}
 	p.dc.AddAddress("lb", "10.0.0.10")
 	for i := range p.lb {
 		m := p.dc.AddMachine(hardware.MachineSpec{Name: fmt.Sprintf("lb-%d", i+1)})
 		config := &Config{Name: "VI_1", Master: i == 0 && !noPreempt, Interface: "eth0", RouterID: 51,
 			Priority: 100 - 10*i, AdvertInt: time.Second, NoPreempt: noPreempt, Address: "10.0.0.10/24"}
 		require.NoError(t, m.Disk().WriteFileSync(ConfigPath, []byte(config.Text())))
-		m.OnBoot(func() { p.run(m) })
+		m.OnBoot(func() { p.startServices(m) })
 		p.lb[i] = m
 		m.PowerOn()
 	}
 	admin := p.dc.AddMachine(hardware.MachineSpec{Name: "admin"})
 	admin.PowerOn()
 	p.client = admin.Start("client", func(*hardware.Process) {})
-	p.until(10 * time.Second)
+	p.runUntil(10 * time.Second)
 	require.Equal(t, "lb-1", p.owners[len(p.owners)-1].name)
-	p.open()
-	p.keep()
+	p.dialRepeatedly()
+	p.holdConnection()
 	phase := 11*time.Second + k.Rand("phase").Between(0, time.Second)
-	p.until(phase)
+	p.runUntil(phase)
 	return p
 }
 
 // startServices starts the processes that run on a load balancer machine.
-func (p *pair) run(m *hardware.Machine) {
+func (p *fixture) startServices(m *hardware.Machine) {
 	m.Start("haproxy", func(process *hardware.Process) {
 		_, err := process.Listen(6443, func(c *hardware.Conn) { c.OnMessage(func(any) {}) })
 		require.NoError(p, err)
@@ -68,26 +68,26 @@ func (p *pair) run(m *hardware.Machine) {
 }
 
 // dialRepeatedly opens a new connection every 50 ms.
-func (p *pair) open() {
+func (p *fixture) dialRepeatedly() {
 	began := p.k.Now()
 	p.client.Dial("lb:6443", 100*time.Millisecond, func(c *hardware.Conn, err error) {
 		if err != nil {
-			p.failed = append(p.failed, began)
+			p.failedDials = append(p.failedDials, began)
 			return
 		}
 		c.Close()
 	})
-	p.client.Scope().After(50*time.Millisecond, "open", p.open)
+	p.client.Scope().After(50*time.Millisecond, "open", p.dialRepeatedly)
 }
 
 // holdConnection keeps one connection open, reconnecting whenever it is reset.
-func (p *pair) keep() {
+func (p *fixture) holdConnection() {
 	p.client.Dial("lb:6443", time.Minute, func(c *hardware.Conn, err error) {
 		require.NoError(p, err)
 		c.OnClose(func(err error) {
 			require.ErrorIs(p, err, hardware.ErrReset)
 			p.resets = append(p.resets, p.k.Now())
-			p.keep()
+			p.holdConnection()
 		})
 		var send func()
 		send = func() {
@@ -101,7 +101,7 @@ func (p *pair) keep() {
 }
 
 // runUntil runs the simulation until the given time and records changes in who holds the VIP.
-func (p *pair) until(at time.Duration) {
+func (p *fixture) runUntil(at time.Duration) {
 	for p.k.Now() < sim.Time(at) {
 		require.NoError(p, p.k.RunUntil(min(p.k.Now().Add(time.Millisecond), sim.Time(at))))
 		var names []string
@@ -112,22 +112,22 @@ func (p *pair) until(at time.Duration) {
 		}
 		name := strings.Join(names, " ")
 		if len(p.owners) == 0 || p.owners[len(p.owners)-1].name != name {
-			p.owners = append(p.owners, owner{p.k.Now(), name})
+			p.owners = append(p.owners, ownerChange{p.k.Now(), name})
 		}
 	}
 }
 
 // applyAndWait clears earlier observations, applies an action and runs for 20 s.
-func (p *pair) happen(what func()) {
-	p.began = p.k.Now()
-	p.failed = nil
+func (p *fixture) applyAndWait(what func()) {
+	p.actionTime = p.k.Now()
+	p.failedDials = nil
 	p.owners = nil
 	p.resets = nil
 	what()
-	p.until(p.k.Now().Duration() + 20*time.Second)
+	p.runUntil(p.k.Now().Duration() + 20*time.Second)
 }
 
-func (p *pair) process(lb int) *hardware.Process {
+func (p *fixture) process(lb int) *hardware.Process {
 	for _, process := range p.lb[lb].Processes() {
 		if process.Name == "keepalived" {
 			return process
@@ -137,12 +137,12 @@ func (p *pair) process(lb int) *hardware.Process {
 }
 
 // secondsSinceAction returns the time from the most recent action to at, in seconds.
-func (p *pair) since(at sim.Time) float64 { return at.Sub(p.began).Seconds() }
+func (p *fixture) secondsSinceAction(at sim.Time) float64 { return at.Sub(p.actionTime).Seconds() }
 
 // secondsRange is an inclusive range of times, in seconds.
-type within [2]float64
+type secondsRange [2]float64
 
-func (w within) holds(t *testing.T, what string, got float64) {
+func (w secondsRange) requireContains(t *testing.T, what string, got float64) {
 	t.Helper()
 	require.True(t, w[0] <= got && got <= w[1], "%s after %.2f s, want %.2f to %.2f", what, got, w[0], w[1])
 }
@@ -151,39 +151,39 @@ func (w within) holds(t *testing.T, what string, got float64) {
 // mechanism: the last advertisement is sent 0 to 1 s before a machine goes silent, the client sends every 0.5 s, and
 // TCP retransmits after 0.2, 0.4, 0.8, 1.6, 3.2 and 6.4 s. The measurements fall within these bounds.
 func TestAddressMovesAsMeasured(t *testing.T) {
-	off := func(p *pair) { p.lb[0].PowerOff() }
+	off := func(p *fixture) { p.lb[0].PowerOff() }
 	for name, c := range map[string]struct {
-		before, happens func(p *pair)
+		before, happens func(p *fixture)
 		fail            bool // new connections fail until the other machine has the VIP
 		owner           string
-		taken, reset    within
+		taken, reset    secondsRange
 	}{
 		// Measured: dials fail from 0.03 to 3.3 s; takeover at 3.44 to 3.47 s; reset at 3.7 and 6.0 s.
-		"lb-1 loses power": {nil, off, true, "lb-2", within{2.64, 3.66}, within{2.64, 6.9}},
+		"lb-1 loses power": {nil, off, true, "lb-2", secondsRange{2.64, 3.66}, secondsRange{2.64, 6.9}},
 		// Measured: no dial fails; takeover at 3.70 to 3.76 s; reset at 3.8 and 4.1 s.
-		"lb-1 comes back": {off, func(p *pair) { p.lb[0].PowerOn() }, false, "lb-1", within{3.70, 3.76}, within{3.70, 4.26}},
+		"lb-1 comes back": {off, func(p *fixture) { p.lb[0].PowerOn() }, false, "lb-1", secondsRange{3.70, 3.76}, secondsRange{3.70, 4.26}},
 		// Measured: dials fail for 0.5 to 0.7 s; takeover at 0.67 to 0.85 s; reset at 0.8 and 1.0 s.
-		"keepalived is stopped": {nil, func(p *pair) { p.process(0).Signal(hardware.SIGTERM) }, true, "lb-2",
-			within{0.64, 0.85}, within{0.64, 1.31}},
+		"keepalived is stopped": {nil, func(p *fixture) { p.process(0).Signal(hardware.SIGTERM) }, true, "lb-2",
+			secondsRange{0.64, 0.85}, secondsRange{0.64, 1.31}},
 		// Measured: no dial fails; takeover at 3.31 to 3.34 s; reset at 3.5 and 3.7 s.
-		"keepalived is killed": {nil, func(p *pair) { p.process(0).Signal(hardware.SIGKILL) }, false, "lb-1 lb-2",
-			within{2.64, 3.66}, within{2.64, 4.16}},
+		"keepalived is killed": {nil, func(p *fixture) { p.process(0).Signal(hardware.SIGKILL) }, false, "lb-1 lb-2",
+			secondsRange{2.64, 3.66}, secondsRange{2.64, 4.16}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(8) {
-				p := newPair(t, seed, false)
+				p := newFixture(t, seed, false)
 				if c.before != nil {
-					p.happen(func() { c.before(p) })
+					p.applyAndWait(func() { c.before(p) })
 				}
-				p.happen(func() { c.happens(p) })
+				p.applyAndWait(func() { c.happens(p) })
 				last := p.owners[len(p.owners)-1]
 				require.Equal(t, c.owner, last.name)
-				c.taken.holds(t, "taken", p.since(last.at))
+				c.taken.requireContains(t, "taken", p.secondsSinceAction(last.at))
 				require.Len(t, p.resets, 1)
-				c.reset.holds(t, "reset", p.since(p.resets[0]))
-				require.Equal(t, c.fail, len(p.failed) > 0)
+				c.reset.requireContains(t, "reset", p.secondsSinceAction(p.resets[0]))
+				require.Equal(t, c.fail, len(p.failedDials) > 0)
 				if c.fail {
-					require.InDelta(t, p.since(last.at), p.since(p.failed[len(p.failed)-1]), 0.1)
+					require.InDelta(t, p.secondsSinceAction(last.at), p.secondsSinceAction(p.failedDials[len(p.failedDials)-1]), 0.1)
 				}
 			}
 		})
@@ -197,27 +197,27 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 	for _, answers := range []bool{false, true} {
 		lost := 0
 		for seed := range uint64(5) {
-			p := newPair(t, seed, false)
+			p := newFixture(t, seed, false)
 			if answers {
 				config, err := p.lb[1].Disk().ReadFile(ConfigPath)
 				require.NoError(t, err)
 				require.NoError(t, p.lb[1].Disk().WriteFileSync(ConfigPath,
 					append([]byte("global_defs {\nvrrp_higher_prio_send_advert\n}\n"), config...)))
-				p.happen(p.lb[1].PowerOff)
-				p.happen(p.lb[1].PowerOn)
+				p.applyAndWait(p.lb[1].PowerOff)
+				p.applyAndWait(p.lb[1].PowerOn)
 			}
-			p.happen(func() {
+			p.applyAndWait(func() {
 				p.dc.Cut(p.lb[0], p.lb[1], false)
 				p.dc.Cut(p.lb[1], p.lb[0], false)
 			})
 			require.Equal(t, "lb-1 lb-2", p.owners[len(p.owners)-1].name)
 			require.Len(t, p.resets, 1, "the client was told of lb-2 last")
-			p.happen(func() { p.dc.Heal() })
-			p.until(p.began.Duration() + time.Minute)
+			p.applyAndWait(func() { p.dc.Heal() })
+			p.runUntil(p.actionTime.Duration() + time.Minute)
 			require.Equal(t, "lb-1", p.owners[len(p.owners)-1].name)
 			require.Len(t, p.resets, 1)
-			if n := len(p.failed); n > 1 {
-				within{23, 54}.holds(t, "back", p.since(p.failed[n-1]))
+			if n := len(p.failedDials); n > 1 {
+				secondsRange{23, 54}.requireContains(t, "back", p.secondsSinceAction(p.failedDials[n-1]))
 				lost++
 			}
 		}
@@ -231,8 +231,8 @@ func TestBothHaveTheAddressWhileTheirLinkIsCut(t *testing.T) {
 
 // The same configuration was copied to both machines. After a partition both are masters, and the one with the higher
 // IP address remains master (RFC 3768, 6.4.3).
-func TestOfTwoMastersWithTheSamePriorityTheHigherAddressStays(t *testing.T) {
-	p := newPair(t, 1, false)
+func TestHigherIPWinsBetweenEqualPriorityMasters(t *testing.T) {
+	p := newFixture(t, 1, false)
 	for i, m := range p.lb {
 		config := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 100, AdvertInt: time.Second,
 			Address: "10.0.0.10/24"}
@@ -240,24 +240,24 @@ func TestOfTwoMastersWithTheSamePriorityTheHigherAddressStays(t *testing.T) {
 		p.process(i).Signal(hardware.SIGKILL)
 		m.Start("keepalived", func(process *hardware.Process) { Main(process, nil) })
 	}
-	p.until(20 * time.Second)
+	p.runUntil(20 * time.Second)
 	p.dc.Cut(p.lb[0], p.lb[1], false)
 	p.dc.Cut(p.lb[1], p.lb[0], false)
-	p.until(30 * time.Second)
+	p.runUntil(30 * time.Second)
 	p.dc.Heal()
-	p.until(40 * time.Second)
+	p.runUntil(40 * time.Second)
 	require.Equal(t, "lb-2", p.owners[len(p.owners)-1].name)
 }
 
 func TestWithNopreemptTheAddressStays(t *testing.T) {
-	p := newPair(t, 1, true)
-	p.happen(p.lb[0].PowerOff)
-	p.happen(p.lb[0].PowerOn)
-	require.Equal(t, []owner{{p.began + sim.Time(time.Millisecond), "lb-2"}}, p.owners)
+	p := newFixture(t, 1, true)
+	p.applyAndWait(p.lb[0].PowerOff)
+	p.applyAndWait(p.lb[0].PowerOn)
+	require.Equal(t, []ownerChange{{p.actionTime + sim.Time(time.Millisecond), "lb-2"}}, p.owners)
 	require.Empty(t, p.resets)
 }
 
-func TestConfigurationFileIsReadAsItWasWritten(t *testing.T) {
+func TestConfigRoundTrip(t *testing.T) {
 	want := &Config{Name: "VI_1", Interface: "eth0", RouterID: 51, Priority: 90, AdvertInt: 2 * time.Second,
 		NoPreempt: true, Address: "10.0.0.10/24"}
 	got, complaints, err := Parse(want.Text())

@@ -38,7 +38,7 @@ func (s *Script) text() string {
 }
 
 // set parses one script setting. For an invalid value it returns a warning and keeps the default.
-func (s *Script) set(words []string) (complaint string) {
+func (s *Script) set(words []string) (warning string) {
 	value := strings.Join(words[1:], " ")
 	n, err := strconv.Atoi(value)
 	valid := err == nil && n > 0
@@ -63,31 +63,31 @@ func (s *Script) set(words []string) (complaint string) {
 }
 
 // trackedScript is a script together with the results of its runs.
-type tracked struct {
+type trackedScript struct {
 	Script
-	instance *instance
-	ran      bool
-	good     bool
-	streak   int // number of consecutive runs whose result disagrees with passing
-	status   int // exit status of the most recent run
-	resting  bool
-	failed   sim.EventID
+	instance       *instance
+	hasRun         bool
+	passing        bool
+	streak         int // number of consecutive runs whose result disagrees with passing
+	status         int // exit status of the most recent run
+	quiesced       bool
+	lastTransition sim.EventID
 }
 
 // statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
-const timedOut = -1
+const statusTimedOut = -1
 
 // run runs the script and schedules the next run. It skips the script if nothing has changed since the last run.
-func (t *tracked) run() {
+func (t *trackedScript) run() {
 	i := t.instance
 	scope := i.process.Scope()
-	if !t.resting || !i.shell.Steady(t.Command) {
+	if !t.quiesced || !i.shell.Steady(t.Command) {
 		running := scope.Child(t.Name)
 		finish := func(status int) {
 			running.Kill("the script has ended")
-			t.ended(status)
+			t.recordResult(status)
 		}
-		running.After(cmp.Or(t.Timeout, t.Interval), "timeout", func() { finish(timedOut) })
+		running.After(cmp.Or(t.Timeout, t.Interval), "timeout", func() { finish(statusTimedOut) })
 		running.Go("script", func(proc *sim.Proc) {
 			status := i.shell.Run(proc, t.Command)
 			running.After(0, "exit", func() { finish(status) })
@@ -97,22 +97,22 @@ func (t *tracked) run() {
 }
 
 // Resume makes the script run again after it was quiesced.
-func (t *tracked) Resume() { t.resting = false }
+func (t *trackedScript) Resume() { t.quiesced = false }
 
 // recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs Fall
 // or Rise consecutive runs.
-func (t *tracked) ended(status int) {
+func (t *trackedScript) recordResult(status int) {
 	i := t.instance
 	good := status == 0
-	first := !t.ran
-	if status != t.status && status != timedOut {
-		i.process.Log(said(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
+	first := !t.hasRun
+	if status != t.status && status != statusTimedOut {
+		i.process.Log(literalLine(fmt.Sprintf("Script `%s` now returning %d", t.Name, status)))
 	}
-	t.ran, t.status = true, status
+	t.hasRun, t.status = true, status
 	t.streak++
-	if !first && (good == t.good || i.process.Kernel().Broken("check script")) {
+	if !first && (good == t.passing || i.process.Kernel().Broken("check script")) {
 		t.streak = 0
-		t.resting = t.resting || good && i.process.Machine().Datacenter().Rest(t)
+		t.quiesced = t.quiesced || good && i.process.Machine().Datacenter().Quiesce(t)
 		return
 	}
 	needed := t.Fall
@@ -122,26 +122,26 @@ func (t *tracked) ended(status int) {
 	if !first && t.streak < needed {
 		return
 	}
-	t.good, t.streak = good, 0
-	outcome := cmp.Or(map[int]string{0: "succeeded", timedOut: "timed_out"}[status],
+	t.passing, t.streak = good, 0
+	outcome := cmp.Or(map[int]string{0: "succeeded", statusTimedOut: "timed_out"}[status],
 		fmt.Sprintf("failed (exited with status %d)", status))
-	i.process.Log(said(fmt.Sprintf("VRRP_Script(%s) %s", t.Name, outcome)))
-	priority, _ := i.weigh()
+	i.process.Log(literalLine(fmt.Sprintf("VRRP_Script(%s) %s", t.Name, outcome)))
+	priority, _ := i.effectivePriority()
 	if !first || !good {
-		t.tell(priority, first)
+		t.emitTransition(priority, first)
 	}
-	i.track()
+	i.applyScriptResults()
 }
 
 // effectivePriority returns the priority after applying script weights, and whether a script puts the instance in the
 // FAULT state.
-func (i *instance) weigh() (priority int, fault bool) {
+func (i *instance) effectivePriority() (priority int, fault bool) {
 	priority = i.config.Priority
 	for _, t := range i.scripts {
 		switch {
 		case t.Weight == 0:
-			fault = fault || !t.good
-		case t.ran && t.good == (t.Weight > 0):
+			fault = fault || !t.passing
+		case t.hasRun && t.passing == (t.Weight > 0):
 			priority = min(max(priority+t.Weight, 1), 254)
 		}
 	}
@@ -150,8 +150,8 @@ func (i *instance) weigh() (priority int, fault bool) {
 
 // applyScriptResults updates the instance's priority and state from its scripts. A master whose priority drops keeps
 // the VIP until another machine takes it.
-func (i *instance) track() {
-	priority, fault := i.weigh()
+func (i *instance) applyScriptResults() {
+	priority, fault := i.effectivePriority()
 	if priority != i.priority {
 		i.log("Changing effective priority from %d to %d", i.priority, priority)
 		i.priority = priority
@@ -163,29 +163,29 @@ func (i *instance) track() {
 		i.resign()
 	case was && !fault:
 		i.log("Entering BACKUP STATE")
-		i.hearMaster(nil, i.patience())
+		i.awaitMaster(nil, i.masterDownInterval())
 	}
 	i.fault = fault
 }
 
 // emitTransition emits a trace event for a change in the script's result and makes it the cause of what follows.
-func (t *tracked) tell(priority int, first bool) {
+func (t *trackedScript) emitTransition(priority int, first bool) {
 	p := t.instance.process
 	e := sim.Event{Level: sim.Story, Reason: "CheckScriptFailed", Object: "machine/" + p.Machine().Name,
 		Message: "keepalived's check script fails", Setting: fmt.Sprintf("fall %d", t.Fall)}
 	switch {
-	case t.good:
+	case t.passing:
 		e.Reason, e.Message = "CheckScriptPassed", "keepalived's check script succeeds again"
-		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.Rise), p.Kernel().Trace().EndOf(t.failed)
+		e.Setting, e.Cause = fmt.Sprintf("rise %d", t.Rise), p.Kernel().Trace().RecoveryOf(t.lastTransition)
 	case first:
 		e.Setting = ""
 	}
 	switch {
 	case t.Weight != 0:
 		e.Message += fmt.Sprintf(", so its priority is %d", priority)
-	case !t.good:
+	case !t.passing:
 		e.Message += ", so the machine may not have the shared address"
 	}
-	t.failed = p.Scope().Emit(e)
-	p.Kernel().Because(t.failed)
+	t.lastTransition = p.Scope().Emit(e)
+	p.Kernel().Because(t.lastTransition)
 }

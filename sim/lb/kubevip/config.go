@@ -28,11 +28,11 @@ const (
 	image = "ghcr.io/kube-vip/kube-vip:v1.2.3"
 	// clientGoRelease is the Kubernetes release of the client-go that this kube-vip version is built with (see its
 	// go.mod).
-	clientGo = "v1.36"
+	clientGoRelease = "v1.36"
 	// requestTimeout is the timeout for each API request (pkg/k8s/client.go).
 	requestTimeout = 10 * time.Second
 	// localAPIHost is the host name that the manifest's hostAliases map to 127.0.0.1.
-	ownServer = "kubernetes"
+	localAPIHost = "kubernetes"
 )
 
 // Config holds the settings from the environment variables of kube-vip's container.
@@ -50,7 +50,7 @@ type Config struct {
 
 // Defaults returns kube-vip's own defaults (cmd/kube-vip.go, pkg/kubevip/config_environment.go).
 func Defaults() *Config {
-	release, err := api.ParseRelease(clientGo)
+	release, err := api.ParseRelease(clientGoRelease)
 	sim.Assert(err == nil, "kube-vip's client-go: %v", err)
 	c := &Config{Port: 6443, Election: controlplane.DefaultLeaderElection("plndr-cp-lock", release), forwarding: "local",
 		announceEvery: 3 * time.Second, checkEvery: 5 * time.Second}
@@ -80,7 +80,7 @@ func (c *Config) Manifest() []byte {
 	text, err := yaml.Marshal(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{Name: Name, Namespace: metav1.NamespaceSystem},
 		Spec: corev1.PodSpec{HostNetwork: true,
-			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{ownServer}}},
+			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{localAPIHost}}},
 			Containers: []corev1.Container{{Name: Name, Image: image, ImagePullPolicy: corev1.PullIfNotPresent,
 				Args: []string{"manager"}, Env: env,
 				SecurityContext: &corev1.SecurityContext{Capabilities: &corev1.Capabilities{
@@ -94,7 +94,7 @@ func (c *Config) Manifest() []byte {
 
 // parseEnv parses the container's environment variables and also returns the names that ksim ignores. It returns an
 // error for a value that kube-vip rejects or a mode that is not modeled.
-func parse(variables map[string]string) (c *Config, ignored []string, err error) {
+func parseEnv(variables map[string]string) (c *Config, ignored []string, err error) {
 	c = Defaults()
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		known, err := c.set(name, variables[name])

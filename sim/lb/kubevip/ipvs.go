@@ -38,12 +38,12 @@ func (i *instance) balance(proc *sim.Proc) {
 	controlPlanes, _ := labels.Parse("node-role.kubernetes.io/control-plane") // cannot fail: the selector is a constant
 	v := &virtualServer{instance: i, clients: map[string]api.Client{}, nodes: controlplane.NewInformer[*corev1.Node](
 		i.client, controlplane.InformerConfig{Resource: api.Nodes, Labels: controlPlanes})}
-	v.nodes.Handle(controlplane.Handler[*corev1.Node]{OnAdd: v.follow,
-		OnUpdate: func(_, node *corev1.Node) { v.follow(node) },
+	v.nodes.Handle(controlplane.Handler[*corev1.Node]{OnAdd: v.syncNode,
+		OnUpdate: func(_, node *corev1.Node) { v.syncNode(node) },
 		OnDelete: func(node *corev1.Node, _ bool) { v.remove(node.Name) }})
 	v.nodes.Start()
 	for {
-		proc.Sleep(i.config.checkEvery - proc.Now().Sub(i.since)%i.config.checkEvery)
+		proc.Sleep(i.config.checkEvery - proc.Now().Sub(i.leaderSince)%i.config.checkEvery)
 		for _, b := range slices.Clone(v.backends) {
 			v.check(proc, b)
 			if !b.healthy && i.config.forwarding == "local" && b.ip == i.process.Machine().IP() {
@@ -54,7 +54,7 @@ func (i *instance) balance(proc *sim.Proc) {
 }
 
 // syncNode adds the node as a backend if it is Ready, and removes it otherwise.
-func (v *virtualServer) follow(node *corev1.Node) {
+func (v *virtualServer) syncNode(node *corev1.Node) {
 	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
@@ -83,7 +83,7 @@ func (v *virtualServer) check(proc *sim.Proc, b *backend) {
 	if v.clients[address] == nil {
 		v.clients[address] = v.clientOf(address)
 	}
-	_, err := v.clients[address].Do(proc, &api.Request{Verb: api.Get, Path: "/version", Within: requestTimeout})
+	_, err := v.clients[address].Do(proc, &api.Request{Verb: api.Get, Path: "/version", Timeout: requestTimeout})
 	switch was := b.healthy; {
 	case err == nil && !was:
 		v.log("INFO backend added address=%s port=%d", b.ip, v.config.Port)

@@ -16,13 +16,13 @@ import (
 
 // instance is a running kube-vip.
 type instance struct {
-	config   *Config
-	process  *hardware.Process
-	identity controlplane.ClientConfig
-	client   api.Client
-	elector  *controlplane.LeaderElector
-	running  *sim.Scope // scope of everything that stops when kube-vip shuts down
-	since    sim.Time   // when the instance took the VIP
+	config      *Config
+	process     *hardware.Process
+	identity    controlplane.ClientConfig
+	client      api.Client
+	elector     *controlplane.LeaderElector
+	running     *sim.Scope // scope of everything that stops when kube-vip shuts down
+	leaderSince sim.Time   // when the instance took the VIP
 }
 
 // Main runs "kube-vip manager" with its container's environment variables. It exits with status 0 after losing the
@@ -37,12 +37,12 @@ func Main(p *hardware.Process, variables map[string]string) {
 	}
 	election := &i.config.Election
 	i.log("INFO cluster membership namespace=%s lock=%s id=%s", election.Namespace, election.Name, election.Identity)
-	i.drop("drops the shared address, which the kube-vip before it has left behind")
+	i.dropVIP("drops the shared address, which the kube-vip before it has left behind")
 	p.OnTerm(func() { i.shutDown("Received kube-vip termination, signaling shutdown") })
 	i.running.Go("election", func(proc *sim.Proc) {
 		i.elector.Run(proc, i.lead)
 		i.log("INFO This node is becoming a follower within the cluster")
-		i.drop("drops the shared address: kube-vip has lost the Lease, and restarts")
+		i.dropVIP("drops the shared address: kube-vip has lost the Lease, and restarts")
 		i.log("ERROR lost leadership, restarting kube-vip")
 		p.Exit(0, "lost leadership")
 	})
@@ -51,7 +51,7 @@ func Main(p *hardware.Process, variables map[string]string) {
 // configure reads the environment variables and the kubeconfig, and creates the API client and the leader elector.
 func (i *instance) configure(variables map[string]string) error {
 	p := i.process
-	config, ignored, err := parse(variables)
+	config, ignored, err := parseEnv(variables)
 	if err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func (i *instance) configure(variables map[string]string) error {
 		return fmt.Errorf("could not create k8s REST config from external file: %q: %w", Kubeconfig, err)
 	}
 	i.config, i.identity.UserAgent = config, Name
-	i.client = i.clientOf(cmp.Or(config.server, fmt.Sprintf("%s:%d", i.lookUp(ownServer), config.Port)))
-	i.elector, err = controlplane.NewLeaderElector(p, complaining{i.client, i}, config.Election)
+	i.client = i.clientOf(cmp.Or(config.server, fmt.Sprintf("%s:%d", i.lookUp(localAPIHost), config.Port)))
+	i.elector, err = controlplane.NewLeaderElector(p, loggingClient{i.client, i}, config.Election)
 	return err
 }
 
@@ -95,9 +95,9 @@ func (i *instance) lookUp(name string) string {
 func (i *instance) lead(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)
-	i.tell("AddressTaken", "takes the shared address")
+	i.emit("AddressTaken", "takes the shared address")
 	m.TakeAddress(i.config.Address)
-	i.since = proc.Now()
+	i.leaderSince = proc.Now()
 	i.Resume()
 	if i.config.Balance {
 		i.balance(proc)
@@ -108,7 +108,7 @@ func (i *instance) lead(proc *sim.Proc) {
 func (i *instance) announce() {
 	m := i.process.Machine()
 	m.Announce(i.config.Address)
-	if !m.Datacenter().Rest(i) {
+	if !m.Datacenter().Quiesce(i) {
 		i.Resume()
 	}
 }
@@ -116,14 +116,14 @@ func (i *instance) announce() {
 // Resume schedules the next gratuitous ARP on the original schedule.
 func (i *instance) Resume() {
 	every := i.config.announceEvery
-	i.running.After(every-i.running.Now().Sub(i.since)%every, "gratuitous ARP", i.announce)
+	i.running.After(every-i.running.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.announce)
 }
 
 // dropVIP removes the VIP from the machine if it is assigned there.
-func (i *instance) drop(message string) {
+func (i *instance) dropVIP(message string) {
 	if m := i.process.Machine(); m.HasAddress(i.config.Address) {
 		i.log("INFO deleted address IP=%s interface=eth0", i.config.Address)
-		i.tell("AddressDropped", message)
+		i.emit("AddressDropped", message)
 		m.DropAddress(i.config.Address)
 	}
 }
@@ -133,25 +133,25 @@ func (i *instance) shutDown(why string) {
 	i.log("INFO %s", why)
 	i.process.OnTerm(func() {})
 	i.running.Kill("shutdown")
-	i.drop("drops the shared address: kube-vip shuts down")
+	i.dropVIP("drops the shared address: kube-vip shuts down")
 	i.elector.Stop(func() { i.process.Exit(0, "stopped") })
 }
 
 // emit emits a trace event for taking or dropping the VIP and makes it the cause of what follows.
-func (i *instance) tell(reason, message string) {
+func (i *instance) emit(reason, message string) {
 	p := i.process
 	p.Kernel().Because(p.Scope().Emit(sim.Event{Level: sim.Story, Reason: reason, Object: "machine/" + p.Machine().Name,
 		Message: message}))
 }
 
 // loggingClient is the leader elector's API client. It logs failed requests, as client-go's leader election does.
-type complaining struct {
+type loggingClient struct {
 	api.Client
 	instance *instance
 }
 
 // Do implements api.Client.
-func (c complaining) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
+func (c loggingClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 	answer, err := c.Client.Do(p, r)
 	switch {
 	case err == nil || apierrors.IsNotFound(err) && r.Verb == api.Get:
@@ -166,9 +166,9 @@ func (c complaining) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
 // log writes a line in the format of Go's log/slog.
 func (i *instance) log(format string, args ...any) {
 	now := i.process.Machine().Clock().Now().UTC()
-	i.process.Log(line(now.Format("2006/01/02 15:04:05 ") + fmt.Sprintf(format, args...)))
+	i.process.Log(literalLine(now.Format("2006/01/02 15:04:05 ") + fmt.Sprintf(format, args...)))
 }
 
-type line string
+type literalLine string
 
-func (l line) String() string { return string(l) }
+func (l literalLine) String() string { return string(l) }

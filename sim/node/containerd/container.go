@@ -41,21 +41,21 @@ type Config struct {
 	ArgsOnly  bool     // Argv holds only arguments, because the pod spec has no command
 	Dir       string   // the working directory; "" means the root directory
 	// Env returns the container's environment variables. It is nil if there are none.
-	Variables func() map[string]string
+	Env       func() map[string]string
 	Stdin     bool // clients may write to the container's stdin
 	StdinOnce bool // stdin is closed when the first attached client disconnects
 	TTY       bool // stdin is a terminal
 	// WriteKubeletFiles writes the files that the kubelet provides to the container. It is called when they are first
 	// needed, and may be nil.
-	Furnish func(hostPath func(string) string)
+	WriteKubeletFiles func(hostPath func(string) string)
 	// Ports and UDPPorts are the ports declared in the container's spec. ProbedPorts are the ports that its probes use.
-	Ports, UDPPorts, Probed []int
-	Behaviour               Behaviour
+	Ports, UDPPorts, ProbedPorts []int
+	Behavior                     Behavior
 	// RunsToCompletion is set for init containers and Job containers, which must exit even if ksim cannot simulate their
 	// command.
-	Ends bool
+	RunsToCompletion bool
 	// ServiceAccount is the name of the pod's ServiceAccount.
-	Account string
+	ServiceAccount string
 	// HostNetwork allows the container to run a simulated Program, which runs as a process of the machine.
 	HostNetwork bool
 	// Hash is the hash of the container's spec, which the kubelet uses to detect changes.
@@ -66,7 +66,7 @@ type Config struct {
 	MessageFromLog bool
 	User           program.User
 	// SharesProcessNamespace is set if the container can see the processes of the pod's other containers.
-	SeesOthers bool
+	SharesProcessNamespace bool
 	// Mounts are the host directories that are mounted in the container.
 	Mounts []hardware.Mount
 	// Limits are the container's CPU and memory limits.
@@ -89,29 +89,29 @@ type Container struct {
 	Message    string // the start error or the termination message
 	Log        []LogLine
 	Stopping   bool // SIGTERM has been sent
-	Exit       sim.EventID
+	ExitEvent  sim.EventID
 
-	runtime   *Runtime
-	process   *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
-	shell     *hardware.Process // the process that runs the container's command in the simulated userland; nil if there is none
-	serving   bool              // the container's command has started a long-running server
-	unpacked  bool              // the image's files have been written to disk
-	proven    []string          // exec probe commands that have already succeeded without depending on any external state
-	stdin     *program.Pipe     // the stdin of the shell process
-	scope     *sim.Scope
-	lost      bool                    // the container was running when the machine lost power
-	waiters   []*sim.Future[struct{}] // resolved when the container exits
-	readers   []*sim.Future[struct{}] // resolved when the log grows
-	pod       *podRecord
-	server    *hardware.Server // nil until the first client connects
-	sockets   *hardware.Sockets
-	meter     meter
-	ownAnswer func(*hardware.Call) bool // an optional request handler that overrides the default responses; see RunCompanion
-	image     images.Image
-	offered   *offer // what the container serves; nil until first needed
-	last      lastAnswer
-	extended  bool               // a package manager has run, so the container is assumed to have every program
-	checkers  []hardware.Checker // health checks to resume when the container's files are unpacked
+	runtime           *Runtime
+	process           *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
+	shell             *hardware.Process // the process that runs the container's command in the simulated userland; nil if there is none
+	serving           bool              // the container's command has started a long-running server
+	unpacked          bool              // the image's files have been written to disk
+	passedProbes      []string          // exec probe commands that have already succeeded without depending on any external state
+	stdin             *program.Pipe     // the stdin of the shell process
+	scope             *sim.Scope
+	lostPower         bool                    // the container was running when the machine lost power
+	exitWaiters       []*sim.Future[struct{}] // resolved when the container exits
+	logWaiters        []*sim.Future[struct{}] // resolved when the log grows
+	pod               *podRecord
+	server            *hardware.Server // nil until the first client connects
+	sockets           *hardware.Sockets
+	meter             usageMeter
+	customHandler     func(*hardware.Call) bool // an optional request handler that overrides the default responses; see RunCompanion
+	image             images.Image
+	servedEndpoints   *serverSpec // what the container serves; nil until first needed
+	cachedResponse    responseCache
+	installedPackages bool               // a package manager has run, so the container is assumed to have every program
+	checkers          []hardware.Checker // health checks to resume when the container's files are unpacked
 }
 
 const statusPrefix = "containerd://"
@@ -121,12 +121,12 @@ type LogLine = logs.Line
 
 // HasImage reports whether an image is present on the machine. Images are present by default, unless they are missing
 // from the registry or the behavior specifies a pull time.
-func (r *Runtime) HasImage(image string, b Behaviour) bool {
-	return !b.lacks(image) && !r.missing(image) && (b.Pulls == 0 || r.images[image])
+func (r *Runtime) HasImage(image string, b Behavior) bool {
+	return !b.failsToPull(image) && !r.imageMissing(image) && (b.PullTime == 0 || r.images[image])
 }
 
-func (r *Runtime) missing(image string) bool {
-	return r.options.Missing != nil && r.options.Missing(image)
+func (r *Runtime) imageMissing(image string) bool {
+	return r.options.IsImageMissing != nil && r.options.IsImageMissing(image)
 }
 
 // ErrPull returns the error for pulling an image that does not exist.
@@ -136,13 +136,13 @@ func ErrPull(image string) error {
 }
 
 // PullImage pulls an image and returns how long the pull took.
-func (r *Runtime) PullImage(p *sim.Proc, image string, b Behaviour) (time.Duration, error) {
-	took := b.Pulls
+func (r *Runtime) PullImage(p *sim.Proc, image string, b Behavior) (time.Duration, error) {
+	took := b.PullTime
 	if took == 0 || r.images[image] {
-		took = r.draw(r.options.Timing.Pull)
+		took = r.randomLatency(r.options.Timing.Pull)
 	}
-	err := r.invokeWithin(p, took, sim.Forever, func() error {
-		if b.lacks(image) || r.missing(image) {
+	err := r.invokeWithTimeout(p, took, sim.Forever, func() error {
+		if b.failsToPull(image) || r.imageMissing(image) {
 			return ErrPull(image)
 		}
 		if r.machine.Disk().Full() {
@@ -158,7 +158,7 @@ func (r *Runtime) PullImage(p *sim.Proc, image string, b Behaviour) (time.Durati
 // CreateContainer creates a container in a sandbox and returns it.
 func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error) {
 	c := &Container{Config: config, runtime: r, image: images.Find(config.Image, nil)}
-	err := r.invoke(p, r.draw(r.options.Timing.Create), func() error {
+	err := r.invoke(p, r.randomLatency(r.options.Timing.Create), func() error {
 		pod := r.pods[config.PodUID]
 		s := pod.sandbox(config.SandboxID)
 		switch {
@@ -172,7 +172,7 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error
 		c.CreatedAt = r.machine.Clock().Now()
 		c.pod = pod
 		pod.containers = append([]*Container{c}, pod.containers...)
-		r.changed()
+		r.markChanged()
 		return nil
 	})
 	if err != nil {
@@ -183,9 +183,9 @@ func (r *Runtime) CreateContainer(p *sim.Proc, config Config) (*Container, error
 
 // StartContainer starts a created container.
 func (r *Runtime) StartContainer(p *sim.Proc, c *Container) error {
-	took := c.Behaviour.Starts
+	took := c.Behavior.StartTime
 	if took == 0 {
-		took = r.draw(r.options.Timing.Start)
+		took = r.randomLatency(r.options.Timing.Start)
 	}
 	return r.invoke(p, took, func() error {
 		s := r.pods[c.PodUID].sandbox(c.SandboxID)
@@ -193,7 +193,7 @@ func (r *Runtime) StartContainer(p *sim.Proc, c *Container) error {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to start container %q: sandbox is not running", c.ID)
 		}
 		if err := r.lookPath(c); err != nil {
-			r.notStarted(c, err)
+			r.markStartFailed(c, err)
 			return err
 		}
 		r.start(c)
@@ -207,7 +207,7 @@ func (r *Runtime) lookPath(c *Container) error {
 	if c.usesEntrypoint() {
 		return nil
 	}
-	if err := c.NotFound(c.Argv[0]); err != nil {
+	if err := c.CheckExecutable(c.Argv[0]); err != nil {
 		return fmt.Errorf("failed to create containerd task: failed to create shim task: OCI runtime create failed: "+
 			"runc create failed: unable to start container process: error during container init: %w: unknown", err)
 	}
@@ -215,7 +215,7 @@ func (r *Runtime) lookPath(c *Container) error {
 }
 
 // markStartFailed marks a container that could not be started as exited (internal/cri/server/container_start.go, v2.1).
-func (r *Runtime) notStarted(c *Container, err error) {
+func (r *Runtime) markStartFailed(c *Container, err error) {
 	c.State = Exited
 	c.StartedAt = time.Unix(0, 0)
 	c.FinishedAt = r.machine.Clock().Now()
@@ -223,7 +223,7 @@ func (r *Runtime) notStarted(c *Container, err error) {
 	c.ExitCode = 128
 	c.Reason = "StartError"
 	c.Message = err.Error()
-	c.Exit = r.kernel.Cause()
+	c.ExitEvent = r.kernel.Cause()
 	r.notify(c.PodUID)
 }
 
@@ -234,27 +234,27 @@ func (r *Runtime) start(c *Container) {
 	boot := r.machine.Scope()
 	if r.boot != boot {
 		r.boot = boot
-		boot.OnKill(r.lostPower)
+		boot.OnKill(r.onPowerLoss)
 	}
 	c.scope = boot.Child(c.Name).Label(r.machine.Name, "containerd")
-	c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "ContainerStarted", Object: c.object(), Message: c.Name})
+	c.scope.Emit(sim.Event{Level: sim.Detail, Reason: "ContainerStarted", Object: c.podRef(), Message: c.Name})
 	c.openLog()
 	c.limitMemory()
 	switch name, program := r.program(c); {
 	case program != nil:
 		c.process = r.machine.StartInit(name, func(p *hardware.Process) { program(p, c.Argv[min(1, len(c.Argv)):]) })
 		c.process.Contain(rootDir+c.ID, c.Mounts)
-		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
-	case c.Behaviour.RunsSet:
-		c.scope.After(c.Behaviour.Runs, "ContainerDied", func() { r.ended(c, c.Behaviour.Exits, "") })
-	case c.command() != nil:
-		c.main(c.command())
+		c.process.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
+	case c.Behavior.HasRunTime:
+		c.scope.After(c.Behavior.RunTime, "ContainerDied", func() { r.recordExit(c, c.Behavior.ExitCode, "") })
+	case c.simulatedCommand() != nil:
+		c.runMain(c.simulatedCommand())
 	default:
-		if r.options.Unplayed != nil {
-			r.options.Unplayed(c)
+		if r.options.OnUnsimulated != nil {
+			r.options.OnUnsimulated(c)
 		}
-		if c.Ends {
-			c.scope.After(UnplayedFor, "ContainerDied", func() { r.ended(c, 0, "") })
+		if c.RunsToCompletion {
+			c.scope.After(UnsimulatedRunTime, "ContainerDied", func() { r.recordExit(c, 0, "") })
 		}
 	}
 	if c.State == Running {
@@ -267,15 +267,15 @@ func (r *Runtime) start(c *Container) {
 const rootDir = "/run/containerd/io.containerd.runtime.v2.task/k8s.io/"
 
 // onPowerLoss marks all running containers as exited when the machine loses power.
-func (r *Runtime) lostPower() {
-	for _, pod := range r.order {
+func (r *Runtime) onPowerLoss() {
+	for _, pod := range r.podOrder {
 		for _, c := range pod.containers {
 			if c.State == Running {
-				c.lost = true
+				c.lostPower = true
 				c.State = Exited
 				c.Finished = r.kernel.Now()
 				c.closeSockets()
-				r.changed()
+				r.markChanged()
 			}
 		}
 	}
@@ -330,12 +330,12 @@ func (r *Runtime) kill(c *Container, code int, why string) {
 	case c.shell != nil:
 		c.shell.Signal(hardware.SIGKILL)
 	default:
-		r.ended(c, code, why)
+		r.recordExit(c, code, why)
 	}
 }
 
 // recordExit records a container's exit and notifies everything that waits for it.
-func (r *Runtime) ended(c *Container, code int, reason string) {
+func (r *Runtime) recordExit(c *Container, code int, reason string) {
 	if c.State != Running {
 		return
 	}
@@ -343,14 +343,14 @@ func (r *Runtime) ended(c *Container, code int, reason string) {
 	c.FinishedAt = r.machine.Clock().Now()
 	c.Finished = r.kernel.Now()
 	c.ExitCode = code
-	c.Reason, c.Message = "Completed", c.lastWords()
+	c.Reason, c.Message = "Completed", c.terminationMessage()
 	if code != 0 {
 		c.Reason = "Error"
 	}
 	if reason != "" {
 		c.Reason = reason
 	}
-	event := sim.Event{Level: sim.Story, Reason: "ContainerDied", Object: c.object(), Related: "machine/" + r.machine.Name}
+	event := sim.Event{Level: sim.Story, Reason: "ContainerDied", Object: c.podRef(), Related: "machine/" + r.machine.Name}
 	if c.Stopping || code == 0 {
 		event.Level = sim.Detail
 	}
@@ -360,20 +360,20 @@ func (r *Runtime) ended(c *Container, code int, reason string) {
 	if c.Reason != "Error" {
 		event.How = c.Reason
 	}
-	c.Exit = c.scope.Emit(event)
-	r.kernel.Because(c.Exit)
+	c.ExitEvent = c.scope.Emit(event)
+	r.kernel.Because(c.ExitEvent)
 	c.closeSockets()
 	c.scope.Kill("exited")
-	waiters := c.waiters
-	c.waiters = nil
-	c.tellReaders()
+	waiters := c.exitWaiters
+	c.exitWaiters = nil
+	c.wakeLogWaiters()
 	for _, f := range waiters {
 		f.Resolve(struct{}{}, nil)
 	}
 	r.notify(c.PodUID)
 }
 
-func (c *Container) object() string { return "pod/" + c.Namespace + "/" + c.Pod }
+func (c *Container) podRef() string { return "pod/" + c.Namespace + "/" + c.Pod }
 
 // StopContainer sends SIGTERM and waits for the container to exit. It sends SIGKILL if the container is still running
 // after timeout.
@@ -384,9 +384,9 @@ func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration
 	if c.State != Running {
 		return nil
 	}
-	done := r.begin(nil)
+	done := r.beginCall(nil)
 	exited := sim.NewFuture[struct{}]()
-	c.waiters = append(c.waiters, exited)
+	c.exitWaiters = append(c.exitWaiters, exited)
 	kill := r.daemon.Scope().After(timeout, "terminationGracePeriodSeconds", func() {
 		if !p.Ended() && !done.canceled { // the request is canceled if its caller has exited
 			r.kill(c, 137, "")
@@ -394,7 +394,7 @@ func (r *Runtime) StopContainer(p *sim.Proc, c *Container, timeout time.Duration
 	})
 	exited.Then(r.daemon.Scope(), func(struct{}, error) {
 		kill.Stop()
-		r.finish(done, nil)
+		r.finishCall(done, nil)
 	})
 	r.terminate(c)
 	return r.await(p, done, timeout+requestTimeout)
@@ -406,24 +406,24 @@ func (r *Runtime) terminate(c *Container) {
 		return
 	}
 	c.Stopping = true
-	r.changed()
+	r.markChanged()
 	if c.process != nil {
 		c.process.Signal(hardware.SIGTERM)
 		return
 	}
-	after := c.Behaviour.Stops
+	after := c.Behavior.StopTime
 	switch {
-	case c.Behaviour.StopsSet:
+	case c.Behavior.HasStopTime:
 	case c.shell != nil && !c.serving:
 		c.shell.Signal(hardware.SIGTERM)
 		return
 	default:
-		after = r.draw(r.options.Timing.Stop)
+		after = r.randomLatency(r.options.Timing.Stop)
 	}
 	if after == Never {
 		return
 	}
-	c.scope.After(after, "ContainerDied", func() { r.ended(c, 0, "") })
+	c.scope.After(after, "ContainerDied", func() { r.recordExit(c, 0, "") })
 }
 
 // RemoveContainer deletes a container, killing it first if it is still running.
@@ -433,7 +433,7 @@ func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 			r.kill(c, 137, "")
 		}
 		c.remove()
-		r.changed()
+		r.markChanged()
 		return nil
 	})
 }

@@ -19,7 +19,7 @@ import (
 // behavior of an image's programs, except for basic shell utilities, network tools and a few canned responses.
 
 // ContentsKnown reports whether the image table or an annotation describes the container's contents.
-func (c *Container) Known() bool { return c.image.Entry != nil || c.Behaviour.Serves != nil }
+func (c *Container) ContentsKnown() bool { return c.image.Entry != nil || c.Behavior.Serves != nil }
 
 // imageFiles returns the paths of the container's files, excluding those on volumes.
 func (c *Container) imageFiles() (files []string) {
@@ -29,7 +29,7 @@ func (c *Container) imageFiles() (files []string) {
 	for _, e := range c.image.Layers() {
 		files = append(files, e.Files...)
 	}
-	if s := c.Behaviour.Serves; s != nil {
+	if s := c.Behavior.Serves; s != nil {
 		files = append(files, s.Files...)
 	}
 	return files
@@ -82,11 +82,11 @@ func (c *Container) unpack() {
 	}
 	for _, name := range c.imageFiles() {
 		if !c.onVolume(name) {
-			_ = disk.WriteFile(c.hostPath(name), []byte(c.fill(c.image.FileText(name), ""))) // on a full disk, the file is simply missing
+			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPlaceholders(c.image.FileText(name), ""))) // on a full disk, the file is simply missing
 		}
 	}
-	if c.Furnish != nil {
-		c.Furnish(c.hostPath)
+	if c.WriteKubeletFiles != nil {
+		c.WriteKubeletFiles(c.hostPath)
 	}
 	for _, checker := range c.checkers {
 		checker.Resume()
@@ -97,7 +97,7 @@ func (c *Container) unpack() {
 // terminationMessage returns the content of an exited container's termination message file. If that is empty, the
 // container failed and the pod asks for it, the end of the log is used instead (getTerminationMessage in
 // pkg/kubelet/kuberuntime/kuberuntime_container.go, v1.36).
-func (c *Container) lastWords() string {
+func (c *Container) terminationMessage() string {
 	const mostBytes, mostLines = 4096, 80
 	if !c.unpacked {
 		return ""
@@ -117,14 +117,14 @@ func (c *Container) Unpacked() bool { return c.unpacked }
 // fileReaders are programs that fail if an operand does not exist. fileCopiers do so too, except for their last
 // operand, which is the destination.
 var (
-	readers = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
-	copiers = []string{"cp", "mv", "ln", "install"}
+	fileReaders = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
+	fileCopiers = []string{"cp", "mv", "ln", "install"}
 )
 
 // withImageFiles wraps a program so that the files it reads are created on demand if the image's contents are unknown.
 func (c *Container) withImageFiles(p *program.Program) *program.Program {
-	copies := slices.Contains(copiers, p.Name)
-	if !copies && !slices.Contains(readers, p.Name) || c.Known() {
+	copies := slices.Contains(fileCopiers, p.Name)
+	if !copies && !slices.Contains(fileReaders, p.Name) || c.ContentsKnown() {
 		return p
 	}
 	found := *p
@@ -137,7 +137,7 @@ func (c *Container) withImageFiles(p *program.Program) *program.Program {
 			return strings.HasPrefix(word, "-") && strings.ContainsAny(word, "rRa")
 		})
 		for _, name := range operands {
-			c.invent(name, copies && recursive)
+			c.createPlaceholder(name, copies && recursive)
 		}
 		return p.Run(call)
 	}
@@ -145,15 +145,15 @@ func (c *Container) withImageFiles(p *program.Program) *program.Program {
 }
 
 // emptyImageDirs lists the directories in which images contain no files.
-var transient = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
+var emptyImageDirs = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/dev/"}
 
 // createPlaceholder creates an empty file or directory at name, if nothing exists there and an image could plausibly
 // contain that path.
-func (c *Container) invent(name string, dir bool) {
+func (c *Container) createPlaceholder(name string, dir bool) {
 	disk, at := c.runtime.machine.Disk(), c.hostPath(path.Clean(name))
 	written := func(of string) bool { return strings.HasPrefix(name, of) }
 	switch {
-	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(transient, written), disk.Exists(at), disk.IsDir(at):
+	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(emptyImageDirs, written), disk.Exists(at), disk.IsDir(at):
 	case c.onVolume(name): // a volume contains only what has been written to it
 	case dir:
 		disk.MakeDir(at)
@@ -163,18 +163,18 @@ func (c *Container) invent(name string, dir bool) {
 }
 
 // containerOnlyPrograms lists the programs that are implemented specifically for containers.
-var own = []string{"chroot", "ps"}
+var containerOnlyPrograms = []string{"chroot", "ps"}
 
 // isSimulated reports whether ksim implements the named program for containers.
-func (c *Container) simulated(name string) bool {
+func (c *Container) isSimulated(name string) bool {
 	name = path.Base(name)
-	return userland.Find(c.runtime.kernel, name) != nil || slices.Contains(Network(), name) || slices.Contains(own, name)
+	return userland.Find(c.runtime.kernel, name) != nil || slices.Contains(NetworkTools(), name) || slices.Contains(containerOnlyPrograms, name)
 }
 
 // CanSimulate reports whether ksim can run a command in the container: it must be a script, or a program that the
 // container has and ksim implements.
-func (c *Container) Plays(argv []string) bool {
-	return c.simulated(argv[0]) && c.has(argv[0]) || c.isScript(argv[0])
+func (c *Container) CanSimulate(argv []string) bool {
+	return c.isSimulated(argv[0]) && c.hasProgram(argv[0]) || c.isScript(argv[0])
 }
 
 // isScript reports whether a path refers to a shell script on a volume or written by a command.
@@ -189,37 +189,37 @@ func (c *Container) isScript(name string) bool {
 }
 
 // hasProgram reports whether the container has a program. It returns true if the container's contents are unknown.
-func (c *Container) has(name string) bool {
+func (c *Container) hasProgram(name string) bool {
 	utility := userland.Find(c.runtime.kernel, path.Base(name)) != nil || isShell(name) && c.image.Entry == nil
-	switch described := c.Behaviour.Serves; {
-	case !c.Known(), c.extended, described != nil && images.Lists(described.Programs, name):
+	switch described := c.Behavior.Serves; {
+	case !c.ContentsKnown(), c.installedPackages, described != nil && images.ContainsProgram(described.Programs, name):
 		return true
 	case !images.InBinDir(name) && (c.onVolume(path.Join("/", c.Dir, name)) || c.onVolume(name) ||
 		c.runtime.machine.Disk().Exists(c.hostPath(name))):
 		return true
 	case c.image.Entry == nil: // an annotation need not list the container's own command or the common tools
-		return utility || slices.Contains(Network(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
+		return utility || slices.Contains(NetworkTools(), path.Base(name)) || len(c.Argv) > 0 && c.Argv[0] == name
 	}
-	return c.image.Has(name, utility)
+	return c.image.HasProgram(name, utility)
 }
 
 // CheckExecutable returns runc's error for a program that the container does not have, or nil if it has the program.
-func (c *Container) NotFound(name string) error {
+func (c *Container) CheckExecutable(name string) error {
 	switch {
-	case c.has(name):
+	case c.hasProgram(name):
 		return nil
 	case strings.Contains(name, "/"):
-		return &notFound{name, "stat " + name + ": no such file or directory"}
+		return &execNotFoundError{name, "stat " + name + ": no such file or directory"}
 	}
-	return &notFound{name, "executable file not found in $PATH"}
+	return &execNotFoundError{name, "executable file not found in $PATH"}
 }
 
-type notFound struct{ name, why string }
+type execNotFoundError struct{ name, reason string }
 
-func (e *notFound) Error() string { return `exec: "` + e.name + `": ` + e.why }
+func (e *execNotFoundError) Error() string { return `exec: "` + e.name + `": ` + e.reason }
 
 // isBuiltin reports whether name is a shell builtin, which is available even if the image has no such program.
-func builtin(name string) bool {
+func isBuiltin(name string) bool {
 	return slices.Contains([]string{"echo", "printf", "cd", "pwd", "exit", "true", "false"}, name) ||
 		slices.ContainsFunc(bash.Builtins(), func(p *program.Program) bool { return p.Name == name })
 }
@@ -227,7 +227,7 @@ func builtin(name string) bool {
 // find returns the container's program with the given name, or nil if it has none. If ksim does not implement the
 // program, replacement runs in its place.
 func (c *Container) find(name string, replacement func(*program.Call) int) *program.Program {
-	if !c.has(name) && !builtin(name) {
+	if !c.hasProgram(name) && !isBuiltin(name) {
 		return nil
 	}
 	if c.isScript(name) {
@@ -257,16 +257,16 @@ func (c *Container) find(name string, replacement func(*program.Call) int) *prog
 }
 
 // Find returns the program for an exec or probe command, or nil if the container has no program with that name.
-func (c *Container) Find(name string) *program.Program { return c.find(name, c.client) }
+func (c *Container) Find(name string) *program.Program { return c.find(name, c.runClientStub) }
 
 // findForMainCommand is like Find, but for programs started by the container's main command.
-func (c *Container) findOwn(name string) *program.Program {
-	found := c.find(name, c.foreign)
+func (c *Container) findForMainCommand(name string) *program.Program {
+	found := c.find(name, c.runUnsimulated)
 	if name != "nc" || found == nil {
 		return found
 	}
 	return &program.Program{Name: name, Run: func(call *program.Call) int {
-		if listens(call.Args) {
+		if isNetcatListener(call.Args) {
 			return c.serve(call)
 		}
 		return found.Run(call)
@@ -274,7 +274,7 @@ func (c *Container) findOwn(name string) *program.Program {
 }
 
 // isNetcatListener reports whether argv runs nc in listen mode.
-func listens(argv []string) bool {
+func isNetcatListener(argv []string) bool {
 	return path.Base(argv[0]) == "nc" && slices.ContainsFunc(argv, func(word string) bool {
 		return strings.HasPrefix(word, "-") && strings.Contains(word, "l")
 	})
@@ -282,16 +282,16 @@ func listens(argv []string) bool {
 
 // runClientStub stands in for an unimplemented program by treating it as a client of the container's server, like
 // pg_isready. It succeeds unless the server is unresponsive.
-func (c *Container) client(call *program.Call) int {
+func (c *Container) runClientStub(call *program.Call) int {
 	name, last := path.Base(call.Args[0]), strings.ToLower(call.Args[len(call.Args)-1])
-	if c.State == Running && !c.AnswersLiveness(call.Proc.Now()) {
+	if c.State == Running && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}
 	if text := images.Text("$ "+name+" "+last) + images.Text("$ "+name); text != "" {
-		call.Printf("%s", c.fill(text, ""))
+		call.Printf("%s", c.expandPlaceholders(text, ""))
 		return 0
 	}
-	if c.installs(call.Args) {
+	if c.recordPackageInstall(call.Args) {
 		return call.Failf(0, "(ksim does not run %s: the container has every program from now on)", name)
 	}
 	return call.Failf(0, "(ksim does not run %s: it prints nothing and succeeds)", name)
@@ -299,28 +299,30 @@ func (c *Container) client(call *program.Call) int {
 
 // recordPackageInstall reports whether a command installs packages. If so, the container is assumed to have every
 // program from then on.
-func (c *Container) installs(argv []string) bool {
+func (c *Container) recordPackageInstall(argv []string) bool {
 	manager := slices.Contains([]string{"apt", "apt-get", "apk", "yum", "dnf", "microdnf"}, path.Base(argv[0]))
 	installs := manager && (slices.Contains(argv, "install") || slices.Contains(argv, "add"))
-	c.extended = c.extended || installs
+	c.installedPackages = c.installedPackages || installs
 	return installs
 }
 
 // runUnsimulated stands in for an unimplemented program in the container's main command. In a container that runs to
 // completion, it exits after a fixed time. Otherwise it acts as a server, unless the image table lists it as a tool.
-func (c *Container) foreign(call *program.Call) int {
-	if c.runtime.options.Unplayed != nil {
-		c.runtime.options.Unplayed(c)
+func (c *Container) runUnsimulated(call *program.Call) int {
+	if c.runtime.options.OnUnsimulated != nil {
+		c.runtime.options.OnUnsimulated(c)
 	}
 	name := call.Args[0]
 	switch {
-	case c.Ends:
-		c.installs(call.Args)
-		call.Proc.Sleep(UnplayedFor)
+	case c.RunsToCompletion:
+		c.recordPackageInstall(call.Args)
+		call.Proc.Sleep(UnsimulatedRunTime)
 		return 0
-	case c.image.Entry != nil && c.image.Has(name, false) && !slices.ContainsFunc(c.image.Layers(),
-		func(e *images.Entry) bool { return images.Lists(e.Servers, name) || images.Lists(e.Programs, "*") }):
-		return c.client(call)
+	case c.image.Entry != nil && c.image.HasProgram(name, false) && !slices.ContainsFunc(c.image.Layers(),
+		func(e *images.Entry) bool {
+			return images.ContainsProgram(e.Servers, name) || images.ContainsProgram(e.Programs, "*")
+		}):
+		return c.runClientStub(call)
 	}
 	return c.serve(call)
 }
@@ -328,8 +330,8 @@ func (c *Container) foreign(call *program.Call) int {
 // serve turns a command in the container's script into its server, which runs until the container is stopped.
 func (c *Container) serve(call *program.Call) int {
 	c.serving = true
-	c.offered = c.offerOf(call.Args)
-	c.last = lastAnswer{}
+	c.servedEndpoints = c.serverSpecFor(call.Args)
+	c.cachedResponse = responseCache{}
 	c.runtime.notify(c.PodUID)
 	_, _ = sim.NewFuture[bool]().Await(call.Proc, sim.Forever) // block until the process is killed
 	return 0
@@ -338,7 +340,7 @@ func (c *Container) serve(call *program.Call) int {
 // listMounts implements the mount command without arguments.
 func (c *Container) listMounts(call *program.Call) int {
 	if len(call.Args) > 1 {
-		return c.client(call)
+		return c.runClientStub(call)
 	}
 	call.Printf("overlay on / type overlay (rw,relatime)\n")
 	for _, m := range c.Mounts {

@@ -12,10 +12,10 @@ import (
 // v2.1; pkg/kubelet/kuberuntime/legacy.go, v1.36). Leaves out: log rotation and symbolic links, which are regular files
 // here.
 
-const podLogs = "/var/log/pods/"
+const podLogsDir = "/var/log/pods/"
 
 // logFile is a container's log file, rendered on demand when it is read.
-type logFile struct{ of *Container }
+type logFile struct{ container *Container }
 
 // Size returns the length of the log file in bytes.
 func (f logFile) Size() int64 { return f.Now().Size() }
@@ -24,11 +24,11 @@ func (f logFile) Size() int64 { return f.Now().Size() }
 // partial one) and the text.
 func (f logFile) Now() hardware.Content {
 	stream := "stdout"
-	if f.of.process != nil { // Kubernetes components log to stderr
+	if f.container.process != nil { // Kubernetes components log to stderr
 		stream = "stderr"
 	}
 	var text []byte
-	for _, line := range f.of.Logged() {
+	for _, line := range f.container.LogLines() {
 		tag := "F"
 		if line.Partial {
 			tag = "P"
@@ -40,7 +40,7 @@ func (f logFile) Now() hardware.Content {
 
 // logDir returns the log directory of the container's pod.
 func (c *Container) logDir() string {
-	return podLogs + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
+	return podLogsDir + c.Namespace + "_" + c.Pod + "_" + string(c.PodUID)
 }
 
 // logLink returns the path of the kubelet's legacy symlink to the container's log.
@@ -65,7 +65,7 @@ func (c *Container) removeLog() {
 }
 
 // LogChunk is one kubelet response for a followed log. The client sends back Run and Seen to get the next chunk.
-type LogPart struct {
+type LogChunk struct {
 	Run   string // the ID of the container that wrote the log
 	Seen  int    // the number of log lines delivered so far
 	Text  string
@@ -73,18 +73,18 @@ type LogPart struct {
 }
 
 // WaitForLog blocks until the log has more than seen lines, the container exits, or timeout expires.
-func (c *Container) Await(p *sim.Proc, seen int, within time.Duration) {
-	const look = time.Second // poll, because simulated components log without waking readers
-	for began := p.Now(); c.State == Running && len(c.Logged()) <= seen && p.Now().Sub(began) < within; {
+func (c *Container) WaitForLog(p *sim.Proc, seen int, timeout time.Duration) {
+	const pollInterval = time.Second // poll, because simulated components log without waking readers
+	for began := p.Now(); c.State == Running && len(c.LogLines()) <= seen && p.Now().Sub(began) < timeout; {
 		more := sim.NewFuture[struct{}]()
-		c.readers = append(c.readers, more)
-		_, _ = more.Await(p, look) // the loop checks again after a wakeup or a timeout
+		c.logWaiters = append(c.logWaiters, more)
+		_, _ = more.Await(p, pollInterval) // the loop checks again after a wakeup or a timeout
 	}
 }
 
-func (c *Container) tellReaders() {
-	readers := c.readers
-	c.readers = nil
+func (c *Container) wakeLogWaiters() {
+	readers := c.logWaiters
+	c.logWaiters = nil
 	for _, f := range readers {
 		f.Resolve(struct{}{}, nil)
 	}

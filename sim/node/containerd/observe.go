@@ -11,19 +11,19 @@ import (
 )
 
 // ContainerSummary describes the latest run of one of a pod's containers, for observers of the simulation.
-type View struct {
+type ContainerSummary struct {
 	Pod, Namespace, Name string
 	Running              bool
 	Restarts             int
 }
 
 // Containers iterates over the machine's containers, in the order in which their pods were first started.
-func (r *Runtime) Containers() iter.Seq[View] {
-	return func(yield func(View) bool) {
-		for _, pod := range r.order {
+func (r *Runtime) Containers() iter.Seq[ContainerSummary] {
+	return func(yield func(ContainerSummary) bool) {
+		for _, pod := range r.podOrder {
 			for i, c := range pod.containers { // the containers are ordered newest first
 				again := slices.ContainsFunc(pod.containers[:i], func(newer *Container) bool { return newer.Name == c.Name })
-				if !again && !yield(View{c.Pod, c.Namespace, c.Name, c.State == Running, c.Attempt}) {
+				if !again && !yield(ContainerSummary{c.Pod, c.Namespace, c.Name, c.State == Running, c.Attempt}) {
 					return
 				}
 			}
@@ -34,7 +34,7 @@ func (r *Runtime) Containers() iter.Seq[View] {
 // All returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.
 func (r *Runtime) All() []*Container {
 	var all []*Container
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		all = append(all, pod.containers...)
 	}
 	return all
@@ -43,7 +43,7 @@ func (r *Runtime) All() []*Container {
 // Sandboxes returns every sandbox that the runtime knows, newest first within each pod.
 func (r *Runtime) Sandboxes() []*Sandbox {
 	var all []*Sandbox
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		all = append(all, pod.sandboxes...)
 	}
 	return all
@@ -52,7 +52,7 @@ func (r *Runtime) Sandboxes() []*Sandbox {
 // Find returns the newest container with the given name in a pod, or nil if there is none. An empty name matches any
 // container.
 func (r *Runtime) Find(namespace, pod, name string) *Container {
-	for _, record := range r.order {
+	for _, record := range r.podOrder {
 		for _, c := range record.containers {
 			if c.Namespace == namespace && c.Pod == pod && (name == "" || c.Name == name) {
 				return c
@@ -65,7 +65,7 @@ func (r *Runtime) Find(namespace, pod, name string) *Container {
 // Crash kills a pod's running containers as an injected fault, and reports whether any were running.
 func (r *Runtime) Crash(namespace, pod string) bool {
 	found := false
-	for _, record := range r.order {
+	for _, record := range r.podOrder {
 		for _, c := range record.containers {
 			if c.Namespace == namespace && c.Pod == pod && c.State == Running {
 				r.kill(c, 137, "")
@@ -77,20 +77,20 @@ func (r *Runtime) Crash(namespace, pod string) bool {
 }
 
 // IsReadyAt reports whether the container's server would pass a readiness probe at time t.
-func (c *Container) Answers(t sim.Time) bool {
-	return c.State == Running && t.Sub(c.Started) >= c.Behaviour.Ready
+func (c *Container) IsReadyAt(t sim.Time) bool {
+	return c.State == Running && t.Sub(c.Started) >= c.Behavior.ReadyAfter
 }
 
 // IsLiveAt reports whether the container's server would pass a liveness probe at time t.
-func (c *Container) AnswersLiveness(t sim.Time) bool {
+func (c *Container) IsLiveAt(t sim.Time) bool {
 	up := t.Sub(c.Started)
-	return c.State == Running && up >= c.Behaviour.Ready && (c.Behaviour.Healthy == 0 || up < c.Behaviour.Healthy)
+	return c.State == Running && up >= c.Behavior.ReadyAfter && (c.Behavior.UnhealthyAfter == 0 || up < c.Behavior.UnhealthyAfter)
 }
 
 // NextChange returns the first time after t at which the result of IsReadyAt or IsLiveAt may change by itself. ok is
 // false if there is no such time.
 func (c *Container) NextChange(t sim.Time) (at sim.Time, ok bool) {
-	for _, d := range []time.Duration{c.Behaviour.Ready, c.Behaviour.Healthy, c.offer().entry.Sick} {
+	for _, d := range []time.Duration{c.Behavior.ReadyAfter, c.Behavior.UnhealthyAfter, c.serverSpec().entry.UnhealthyAfter} {
 		if when := c.Started.Add(d); d > 0 && when > t && (!ok || when < at) {
 			at, ok = when, true
 		}
@@ -102,14 +102,14 @@ func (c *Container) NextChange(t sim.Time) (at sim.Time, ok bool) {
 func (c *Container) Process() *hardware.Process { return c.process }
 
 // LogLines returns the container's log so far.
-func (c *Container) Logged() []LogLine {
+func (c *Container) LogLines() []LogLine {
 	if c.process == nil {
-		c.logStart()
+		c.writeStartupLog()
 		return c.Log
 	}
 	to := c.Finished
 	if to == 0 {
 		to = c.runtime.machine.Datacenter().Kernel().Now()
 	}
-	return logs.Of(c.runtime.machine, c.process.Name, c.Started, to)
+	return logs.ForComponent(c.runtime.machine, c.process.Name, c.Started, to)
 }

@@ -16,29 +16,29 @@ import (
 // declares. Leaves out: HTTP methods other than GET, TLS, and server logs.
 
 // serverSpec describes the ports and paths that a container's server serves. Probes, Services and commands all use it.
-type offer struct {
-	images.Serves
-	entry   *images.Entry // the image table entry; empty if the container runs a different program
-	argv    []string
-	root    string // the document root; "" if the server serves no files
-	guessed bool   // the server's paths are unknown, so it responds to all of them
-	anyPort bool
+type serverSpec struct {
+	images.Contents
+	entry        *images.Entry // the image table entry; empty if the container runs a different program
+	argv         []string
+	documentRoot string // the document root; "" if the server serves no files
+	anyPath      bool   // the server's paths are unknown, so it responds to all of them
+	anyPort      bool
 }
 
 // serverSpec returns what the container serves, computing it on first use.
-func (c *Container) offer() *offer {
-	if c.offered == nil {
-		c.offered = c.offerOf(c.Argv)
+func (c *Container) serverSpec() *serverSpec {
+	if c.servedEndpoints == nil {
+		c.servedEndpoints = c.serverSpecFor(c.Argv)
 	}
-	return c.offered
+	return c.servedEndpoints
 }
 
 // serverSpecFor determines what the given command would serve in the container.
-func (c *Container) offerOf(argv []string) *offer {
-	o := &offer{entry: &images.Entry{}, argv: argv}
-	image, described := images.Find(c.Image, argv), c.Behaviour.Serves
+func (c *Container) serverSpecFor(argv []string) *serverSpec {
+	o := &serverSpec{entry: &images.Entry{}, argv: argv}
+	image, described := images.Find(c.Image, argv), c.Behavior.Serves
 	switch {
-	case len(argv) > 0 && listens(argv):
+	case len(argv) > 0 && isNetcatListener(argv):
 		o.Paths = []string{"/*"}
 		for _, word := range argv {
 			if port, err := strconv.Atoi(word); err == nil {
@@ -46,22 +46,22 @@ func (c *Container) offerOf(argv []string) *offer {
 			}
 		}
 	case image.Entry == nil || !c.runsServerOf(image, argv):
-		o.guessed = described == nil
+		o.anyPath = described == nil
 	default:
-		o.entry, o.Serves = image.Entry, image.Serves
-		o.root = cmp.Or(c.setting(argv, image.RootFrom...), image.Root)
+		o.entry, o.Contents = image.Entry, image.Contents
+		o.documentRoot = cmp.Or(c.setting(argv, image.RootFrom...), image.Root)
 		address := c.setting(argv, image.PortFrom...)
 		if port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:]); err == nil {
 			o.TCP = []int{port}
 		}
-		o.guessed = described == nil && (image.UnknownPorts || c.reconfigured(image.Entry))
+		o.anyPath = described == nil && (image.UnknownPorts || c.hasCustomConfig(image.Entry))
 	}
 	if described != nil {
 		o.TCP, o.UDP = slices.Concat(o.TCP, described.TCP), slices.Concat(o.UDP, described.UDP)
 		o.Paths = slices.Concat(o.Paths, described.Paths)
 	}
-	if o.guessed || described != nil && len(o.TCP)+len(o.UDP) == 0 {
-		o.TCP, o.UDP = slices.Concat(o.TCP, c.Ports, c.Probed), slices.Concat(o.UDP, c.UDPPorts)
+	if o.anyPath || described != nil && len(o.TCP)+len(o.UDP) == 0 {
+		o.TCP, o.UDP = slices.Concat(o.TCP, c.Ports, c.ProbedPorts), slices.Concat(o.UDP, c.UDPPorts)
 		o.anyPort = len(c.Ports)+len(c.UDPPorts) == 0 // a pod does not have to declare its ports
 	}
 	return o
@@ -69,7 +69,7 @@ func (c *Container) offerOf(argv []string) *offer {
 
 // runsServerOf reports whether a command starts the server that the image table describes.
 func (c *Container) runsServerOf(image images.Image, argv []string) bool {
-	if len(argv) > 0 && images.Lists(image.Servers, argv[0]) {
+	if len(argv) > 0 && images.ContainsProgram(image.Servers, argv[0]) {
 		return true
 	}
 	return c.shell == nil && !image.Shell && c.usesEntrypoint()
@@ -81,7 +81,7 @@ func (c *Container) usesEntrypoint() bool {
 }
 
 // hasCustomConfig reports whether the pod gives a known server its own configuration, which ksim does not parse.
-func (c *Container) reconfigured(e *images.Entry) bool {
+func (c *Container) hasCustomConfig(e *images.Entry) bool {
 	command := strings.Join(c.Argv, " ")
 	return strings.Contains(command, ".conf") || strings.Contains(command, "--config") ||
 		slices.ContainsFunc(e.Config, func(dir string) bool { return c.touchesVolume(dir) || strings.Contains(command, dir) })
@@ -91,8 +91,8 @@ func (c *Container) reconfigured(e *images.Entry) bool {
 // "".
 func (c *Container) setting(argv []string, names ...string) string {
 	for _, name := range names {
-		if variable, ok := strings.CutPrefix(name, "$"); ok && c.Variables != nil && c.Variables()[variable] != "" {
-			return c.Variables()[variable]
+		if variable, ok := strings.CutPrefix(name, "$"); ok && c.Env != nil && c.Env()[variable] != "" {
+			return c.Env()[variable]
 		}
 		for i, arg := range argv {
 			flag, value, joined := strings.Cut(arg, "=")
@@ -109,21 +109,21 @@ func (c *Container) setting(argv []string, names ...string) string {
 }
 
 // listensOn reports whether the server listens on a port. declared is false if ksim only assumes that it does.
-func (o *offer) listensOn(port int, udp bool) (listens, named bool) {
-	named = udp && slices.Contains(o.UDP, port) || !udp && slices.Contains(o.TCP, port)
-	return named || o.anyPort, named
+func (o *serverSpec) listensOn(port int, udp bool) (listens, declared bool) {
+	declared = udp && slices.Contains(o.UDP, port) || !udp && slices.Contains(o.TCP, port)
+	return declared || o.anyPort, declared
 }
 
 // SupportsProtocol reports whether the container's server may support a protocol: http, https or grpc.
-func (c *Container) Speaks(protocol string) bool {
-	o := c.offer()
-	if o.entry.Name == "" || o.guessed || c.Behaviour.Serves != nil {
+func (c *Container) SupportsProtocol(protocol string) bool {
+	o := c.serverSpec()
+	if o.entry.Name == "" || o.anyPath || c.Behavior.Serves != nil {
 		return true
 	}
-	return slices.Contains(o.entry.Speaks, protocol) || o.entry.Speaks == nil && protocol == "http"
+	return slices.Contains(o.entry.Protocols, protocol) || o.entry.Protocols == nil && protocol == "http"
 }
 
-// Page is a server's response to a GET request. It implements hardware.HTTPAnswer.
+// Page is a server's response to a GET request. It implements hardware.HTTPResponse.
 type Page struct {
 	Status  int // the HTTP status; 0 if the server does not speak HTTP and closes the connection
 	Body    string
@@ -143,49 +143,49 @@ const (
 
 // responseCache holds the last page that a container served. A traffic probe requests the same path many times per
 // second.
-type lastAnswer struct {
-	path string
-	page *Page
-	file string // the cached page is valid only while this host file does not exist; "" if it depends on no file
-	once bool   // the page must be rendered again for each request
+type responseCache struct {
+	path        string
+	page        *Page
+	file        string // the cached page is valid only while this host file does not exist; "" if it depends on no file
+	uncacheable bool   // the page must be rendered again for each request
 }
 
 // Get returns the response to a GET request for a path. The caller must not modify it.
-func (c *Container) Get(asked string) *Page {
-	if last := &c.last; last.page != nil && last.path == asked && !last.once {
+func (c *Container) Get(requestPath string) *Page {
+	if last := &c.cachedResponse; last.page != nil && last.path == requestPath && !last.uncacheable {
 		if _, err := c.runtime.machine.Disk().Read(last.file); err != nil {
 			return last.page
 		}
 	}
-	c.last = lastAnswer{path: asked}
-	page := c.page("/" + strings.TrimPrefix(asked, "/"))
-	page.From, page.Server = path.Base(c.image.Repository), c.fill(c.offer().entry.Header, "")
-	c.last.page = page
+	c.cachedResponse = responseCache{path: requestPath}
+	page := c.renderPage("/" + strings.TrimPrefix(requestPath, "/"))
+	page.From, page.Server = path.Base(c.image.Repository), c.expandPlaceholders(c.serverSpec().entry.ServerHeader, "")
+	c.cachedResponse.page = page
 	return page
 }
 
-func (c *Container) page(asked string) *Page {
-	o := c.offer()
-	file, query, _ := strings.Cut(asked, "?")
-	if o.root != "" {
-		if page := c.servedFile(o.root, file); page != nil {
+func (c *Container) renderPage(requestPath string) *Page {
+	o := c.serverSpec()
+	file, query, _ := strings.Cut(requestPath, "?")
+	if o.documentRoot != "" {
+		if page := c.servedFile(o.documentRoot, file); page != nil {
 			return page
 		}
 	}
-	c.last.once = c.last.once || o.entry.Sick > 0
+	c.cachedResponse.uncacheable = c.cachedResponse.uncacheable || o.entry.UnhealthyAfter > 0
 	switch {
-	case !c.Speaks("http"):
+	case !c.SupportsProtocol("http"):
 		return &Page{}
-	case o.entry.Sick > 0 && file == "/healthz" && c.runtime.kernel.Now().Sub(c.Started) >= o.entry.Sick:
+	case o.entry.UnhealthyAfter > 0 && file == "/healthz" && c.runtime.kernel.Now().Sub(c.Started) >= o.entry.UnhealthyAfter:
 		return &Page{Status: 500, Type: plainText, Body: "error"}
 	case o.entry.Page == "netexec":
 		return c.netexec(file, query)
-	case o.Answers(file), file == "/" && o.root == "" && !o.guessed:
-		return &Page{Status: 200, Type: plainText, Body: c.fill(images.Text(o.entry.Page), asked)}
-	case o.guessed:
+	case o.ServesPath(file), file == "/" && o.documentRoot == "" && !o.anyPath:
+		return &Page{Status: 200, Type: plainText, Body: c.expandPlaceholders(images.Text(o.entry.Page), requestPath)}
+	case o.anyPath:
 		return &Page{Status: 200, Unknown: c.Image}
-	case o.entry.Missing != "":
-		return &Page{Status: 404, Type: htmlText, Body: c.fill(images.Text(o.entry.Missing), asked)}
+	case o.entry.NotFoundPage != "":
+		return &Page{Status: 404, Type: htmlText, Body: c.expandPlaceholders(images.Text(o.entry.NotFoundPage), requestPath)}
 	}
 	return &Page{Status: 404, Type: plainText, Body: "404 page not found\n"}
 }
@@ -200,19 +200,19 @@ func (c *Container) servedFile(root, file string) *Page {
 	if c.touchesVolume(root) {
 		c.unpack()
 	}
-	c.last.file = c.hostPath(at)
-	text, err := c.runtime.machine.Disk().ReadFile(c.last.file)
+	c.cachedResponse.file = c.hostPath(at)
+	text, err := c.runtime.machine.Disk().ReadFile(c.cachedResponse.file)
 	if !c.unpacked && slices.Contains(c.imageFiles(), at) {
-		text, err = []byte(c.fill(c.image.FileText(at), "")), nil
+		text, err = []byte(c.expandPlaceholders(c.image.FileText(at), "")), nil
 	}
-	switch missing := c.offer().entry.Missing; {
+	switch missing := c.serverSpec().entry.NotFoundPage; {
 	case err == nil:
-		c.last.once = true
+		c.cachedResponse.uncacheable = true
 		kind := map[string]string{".html": htmlText, ".json": "application/json", ".txt": "text/plain"}[path.Ext(at)]
 		return &Page{Status: 200, Type: kind, Body: string(text)}
-	case file == "/" && missing == "nginx-404" && !c.offer().guessed: // nginx does not list directories
+	case file == "/" && missing == "nginx-404" && !c.serverSpec().anyPath: // nginx does not list directories
 		return &Page{Status: 403, Type: htmlText,
-			Body: strings.ReplaceAll(c.fill(images.Text(missing), ""), "404 Not Found", "403 Forbidden")}
+			Body: strings.ReplaceAll(c.expandPlaceholders(images.Text(missing), ""), "404 Not Found", "403 Forbidden")}
 	}
 	return nil
 }
@@ -227,14 +227,14 @@ func (c *Container) netexec(file, query string) *Page {
 		page.Body = strings.TrimPrefix(query, "msg=")
 	case "/healthz":
 	default:
-		c.last.once = true
+		c.cachedResponse.uncacheable = true
 		page.Body = "NOW: " + c.runtime.machine.Clock().Now().UTC().Format("2006-01-02 15:04:05.999999999 -0700 MST")
 	}
 	return page
 }
 
 // expandPlaceholders substitutes placeholders such as {pod} in a text from the image table.
-func (c *Container) fill(text, asked string) string {
+func (c *Container) expandPlaceholders(text, requestPath string) string {
 	if !strings.Contains(text, "{") || c.image.Entry == nil {
 		return text
 	}
@@ -246,15 +246,15 @@ func (c *Container) fill(text, asked string) string {
 	if len(c.image.TCP) > 0 {
 		port = strconv.Itoa(c.image.TCP[0])
 	}
-	return strings.NewReplacer("{pod}", c.Pod, "{ip}", c.address(), "{path}", asked, "{version}", version,
+	return strings.NewReplacer("{pod}", c.Pod, "{ip}", c.podIP(), "{path}", requestPath, "{version}", version,
 		"{port}", port, "{tag}", strings.TrimPrefix(strings.Replace(c.image.Tag, "latest", "1.0", 1), "v"),
 		"{text}", cmp.Or(c.setting(c.Argv, "-text"), "hello-world")).Replace(text)
 }
 
 // HasStableResponses reports whether the container's responses change only at NextChange. If a later command could
 // change them, checker is resumed at that point.
-func (c *Container) Steady(checker hardware.Checker) bool {
-	if c.offer().root == "" {
+func (c *Container) HasStableResponses(checker hardware.Checker) bool {
+	if c.serverSpec().documentRoot == "" {
 		return true
 	}
 	if !c.unpacked && !slices.Contains(c.checkers, checker) {

@@ -40,10 +40,10 @@ func (r *Registry) FirstWarning(image string) bool {
 }
 
 // Behavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
-func (r *Runtime) Behaviour(pod *corev1.Pod, c *corev1.Container) (Behaviour, error) {
+func (r *Runtime) Behavior(pod *corev1.Pod, c *corev1.Container) (Behavior, error) {
 	text := pod.Annotations[AnnotationPrefix+c.Name]
 	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from Freeze
-		return BehaviourOf(pod.Annotations, c.Name)
+		return BehaviorOf(pod.Annotations, c.Name)
 	}
 	registry := r.options.Registry
 	name := path.Base(images.Find(c.Image, nil).Repository)
@@ -55,7 +55,7 @@ func (r *Runtime) Behaviour(pod *corev1.Pod, c *corev1.Container) (Behaviour, er
 		}
 		registry.annotations[name] = append(texts, text)
 	case len(texts) > 0:
-		return BehaviourOf(map[string]string{AnnotationPrefix + c.Name: texts[0]}, c.Name)
+		return BehaviorOf(map[string]string{AnnotationPrefix + c.Name: texts[0]}, c.Name)
 	}
-	return BehaviourOf(pod.Annotations, c.Name)
+	return BehaviorOf(pod.Annotations, c.Name)
 }

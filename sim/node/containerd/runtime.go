@@ -25,30 +25,30 @@ type Program func(p *hardware.Process, argv []string)
 
 // Timing holds the latencies of CRI calls. Each latency is drawn uniformly from its range.
 type Timing struct {
-	Sandbox, Create, Start, Stop, Pull Span
+	Sandbox, Create, Start, Stop, Pull DurationRange
 }
 
 // Tools provides the programs, such as curl, that containers have in addition to the basic shell utilities.
 type Tools struct {
-	Find      func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
-	OfMachine func(name string) *program.Program // looks up a program of the host, for chroot
-	Host      program.Host                       // the tools' interface to the cluster
+	Find       func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
+	FindOnHost func(name string) *program.Program // looks up a program of the host, for chroot
+	Host       program.Host                       // the tools' interface to the cluster
 }
 
 // DurationRange is a range of durations from Min to Max.
-type Span struct{ Min, Max time.Duration }
+type DurationRange struct{ Min, Max time.Duration }
 
 // DefaultTiming returns latencies that match the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05s).
 // A real runtime with a network plugin takes a few tenths of a second to create a sandbox.
 func DefaultTiming() Timing {
 	return Timing{
-		Sandbox: Span{8 * time.Millisecond, 20 * time.Millisecond},
-		Create:  Span{2 * time.Millisecond, 6 * time.Millisecond},
-		Start:   Span{45 * time.Millisecond, 60 * time.Millisecond},
+		Sandbox: DurationRange{8 * time.Millisecond, 20 * time.Millisecond},
+		Create:  DurationRange{2 * time.Millisecond, 6 * time.Millisecond},
+		Start:   DurationRange{45 * time.Millisecond, 60 * time.Millisecond},
 		// An estimate for a server that closes its listeners and exits; not measured.
-		Stop: Span{20 * time.Millisecond, 120 * time.Millisecond},
+		Stop: DurationRange{20 * time.Millisecond, 120 * time.Millisecond},
 		// An estimate for resolving the digest of an image that is already present (imagePullPolicy Always); not measured.
-		Pull: Span{200 * time.Millisecond, 600 * time.Millisecond},
+		Pull: DurationRange{200 * time.Millisecond, 600 * time.Millisecond},
 	}
 }
 
@@ -63,13 +63,13 @@ type Options struct {
 	// Registry is shared by all runtimes in a cluster. If it is nil, the runtime creates its own.
 	Registry *Registry
 	// IsImageMissing reports whether an image is absent from every registry. If it is nil, all images exist.
-	Missing func(image string) bool
-	Tools   *Tools // additional programs for containers; may be nil
+	IsImageMissing func(image string) bool
+	Tools          *Tools // additional programs for containers; may be nil
 	// OnUnsimulated, if not nil, is called when a container starts a program that ksim does not simulate.
-	Unplayed func(*Container)
-	PodCIDR  string // the address range for this machine's pods, such as 10.244.1.0/24
-	Timing   Timing // the zero value means DefaultTiming
-	OnChange func() // called whenever the runtime's observable state changes
+	OnUnsimulated func(*Container)
+	PodCIDR       string // the address range for this machine's pods, such as 10.244.1.0/24
+	Timing        Timing // the zero value means DefaultTiming
+	OnChange      func() // called whenever the runtime's observable state changes
 }
 
 // Errors returned by CRI calls, worded as the kubelet's gRPC client reports them.
@@ -93,27 +93,27 @@ const Version = "2.2.1"
 // Runtime holds a machine's containers and the containerd daemon that manages them. Create one per machine, before the
 // machine boots.
 type Runtime struct {
-	machine  *hardware.Machine
-	kernel   *sim.Kernel
-	random   *sim.Stream
-	options  Options
-	prefix   netip.Prefix
-	readings *metrics.Readings // the most recent usage readings; nil until they are first requested
-	nextAddr int
-	again    bool // address allocation has wrapped around the pod CIDR at least once
-	serial   uint64
+	machine          *hardware.Machine
+	kernel           *sim.Kernel
+	random           *sim.Stream
+	options          Options
+	prefix           netip.Prefix
+	readings         *metrics.Readings // the most recent usage readings; nil until they are first requested
+	nextAddr         int
+	addressesWrapped bool // address allocation has wrapped around the pod CIDR at least once
+	serial           uint64
 
-	daemon   *hardware.Process // the containerd process; nil if it is not running
-	since    sim.Time          // when the daemon last became ready or exited
-	end      sim.EventID       // the event that caused the daemon's last exit
-	pending  []*call
-	bootID   string     // the ID of the boot that the known containers belong to
-	boot     *sim.Scope // the boot scope whose termination signals a power loss
-	pods     map[types.UID]*podRecord
-	order    []*podRecord // the pods, ordered by the creation of their first sandbox
-	images   map[string]bool
-	listener []*subscription
-	changes  uint64
+	daemon         *hardware.Process // the containerd process; nil if it is not running
+	stateChangedAt sim.Time          // when the daemon last became ready or exited
+	exitCause      sim.EventID       // the event that caused the daemon's last exit
+	pending        []*criCall
+	bootID         string     // the ID of the boot that the known containers belong to
+	boot           *sim.Scope // the boot scope whose termination signals a power loss
+	pods           map[types.UID]*podRecord
+	podOrder       []*podRecord // the pods, ordered by the creation of their first sandbox
+	images         map[string]bool
+	subscriptions  []*subscription
+	changes        uint64
 }
 
 // stateFile represents containerd's metadata store. If it is missing from the disk, the runtime forgets all earlier
@@ -160,12 +160,12 @@ func (r *Runtime) PodCIDR() string { return r.prefix.String() }
 func (r *Runtime) Main(p *hardware.Process, _ []string) {
 	// An estimate of the time to load the plugins and open the socket; not measured.
 	p.Scope().After(r.random.Between(80*time.Millisecond, 150*time.Millisecond), "containerd ready", func() {
-		r.recover()
-		r.daemon, r.since = p, r.kernel.Now()
+		r.recoverState()
+		r.daemon, r.stateChangedAt = p, r.kernel.Now()
 	})
 	p.Scope().OnKill(func() {
 		if r.daemon == p {
-			r.daemon, r.since, r.end = nil, r.kernel.Now(), r.kernel.Cause()
+			r.daemon, r.stateChangedAt, r.exitCause = nil, r.kernel.Now(), r.kernel.Cause()
 			r.failPending()
 		}
 	})
@@ -178,13 +178,13 @@ func (r *Runtime) Up() (up bool, since sim.Time) {
 		since, _ = r.daemon.StoppedSince()
 		return false, since
 	}
-	return r.daemon != nil, r.since
+	return r.daemon != nil, r.stateChangedAt
 }
 
 // DownCause returns the event that made the daemon unresponsive.
-func (r *Runtime) Silence() sim.EventID {
+func (r *Runtime) DownCause() sim.EventID {
 	if r.daemon == nil {
-		return r.end
+		return r.exitCause
 	}
 	_, cause := r.daemon.StoppedSince()
 	return cause
@@ -197,32 +197,32 @@ func (r *Runtime) Version(p *sim.Proc) error {
 
 // recoverState reloads the runtime's state when the daemon starts. After a reboot, all earlier containers are marked as
 // exited (containerd's internal/cri/server/restart.go).
-func (r *Runtime) recover() {
+func (r *Runtime) recoverState() {
 	disk := r.machine.Disk()
 	if !disk.Exists(stateFile) {
-		r.pods, r.order, r.images = map[types.UID]*podRecord{}, nil, map[string]bool{}
+		r.pods, r.podOrder, r.images = map[types.UID]*podRecord{}, nil, map[string]bool{}
 		_ = disk.WriteFileSync(stateFile, []byte("bolt")) // on a full disk, the state is simply reset again at the next start
-		r.changed()
+		r.markChanged()
 	}
 	if r.bootID == r.machine.BootID() {
 		return
 	}
 	r.bootID = r.machine.BootID()
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		for _, s := range pod.sandboxes {
 			s.Ready, s.IP = false, ""
 		}
 		for _, c := range pod.containers {
-			if c.State == Running || c.lost {
+			if c.State == Running || c.lostPower {
 				c.State, c.ExitCode, c.Reason = Exited, 255, "Unknown"
-				c.FinishedAt, c.lost = r.machine.Clock().Now(), false
+				c.FinishedAt, c.lostPower = r.machine.Clock().Now(), false
 			}
 		}
 	}
-	r.changed()
+	r.markChanged()
 }
 
-func (r *Runtime) changed() {
+func (r *Runtime) markChanged() {
 	r.changes++
 	if r.options.OnChange != nil {
 		r.options.OnChange()
@@ -234,11 +234,11 @@ func (r *Runtime) changed() {
 // called while s is frozen.
 func (r *Runtime) Subscribe(s *sim.Scope, fn func(uid types.UID)) {
 	sub := &subscription{s, fn}
-	r.listener = append(r.listener, sub)
+	r.subscriptions = append(r.subscriptions, sub)
 	s.OnKill(func() {
-		for i, other := range r.listener {
+		for i, other := range r.subscriptions {
 			if other == sub {
-				r.listener = append(r.listener[:i:i], r.listener[i+1:]...)
+				r.subscriptions = append(r.subscriptions[:i:i], r.subscriptions[i+1:]...)
 				return
 			}
 		}
@@ -246,14 +246,14 @@ func (r *Runtime) Subscribe(s *sim.Scope, fn func(uid types.UID)) {
 }
 
 func (r *Runtime) notify(uid types.UID) {
-	r.changed()
-	for _, sub := range r.listener {
+	r.markChanged()
+	for _, sub := range r.subscriptions {
 		sub.fn(uid)
 	}
 }
 
 // criCall is a CRI call in flight in the daemon.
-type call struct {
+type criCall struct {
 	runtime  *Runtime
 	work     func() error
 	canceled bool
@@ -265,39 +265,39 @@ const requestTimeout = 2 * time.Minute
 
 // invoke makes a CRI call that runs work in the daemon after latency d, and waits for its result.
 func (r *Runtime) invoke(p *sim.Proc, d time.Duration, work func() error) error {
-	return r.invokeWithin(p, d, requestTimeout, work)
+	return r.invokeWithTimeout(p, d, requestTimeout, work)
 }
 
-func (r *Runtime) invokeWithin(p *sim.Proc, d, within time.Duration, work func() error) error {
+func (r *Runtime) invokeWithTimeout(p *sim.Proc, d, within time.Duration, work func() error) error {
 	if r.daemon == nil {
 		return ErrUnavailable
 	}
-	c := r.begin(work)
+	c := r.beginCall(work)
 	r.daemon.Scope().AfterRun(d, "cri", c)
 	return r.await(p, c, within)
 }
 
 // Run performs the call's work in the daemon, unless the caller was canceled.
-func (c *call) Run() {
+func (c *criCall) Run() {
 	if !c.canceled {
-		c.runtime.finish(c, c.work())
+		c.runtime.finishCall(c, c.work())
 	}
 }
 
-func (r *Runtime) begin(work func() error) *call {
-	c := &call{runtime: r, work: work}
+func (r *Runtime) beginCall(work func() error) *criCall {
+	c := &criCall{runtime: r, work: work}
 	r.pending = append(r.pending, c)
 	return c
 }
 
-func (r *Runtime) finish(c *call, err error) {
+func (r *Runtime) finishCall(c *criCall, err error) {
 	if i := slices.Index(r.pending, c); i >= 0 {
 		r.pending = slices.Delete(r.pending, i, i+1)
 	}
-	c.done.Hand(struct{}{}, err)
+	c.done.ResolveInline(struct{}{}, err)
 }
 
-func (r *Runtime) await(p *sim.Proc, c *call, within time.Duration) error {
+func (r *Runtime) await(p *sim.Proc, c *criCall, within time.Duration) error {
 	_, err := c.done.Await(p, within)
 	switch {
 	case errors.Is(err, sim.ErrTimeout):
@@ -307,7 +307,7 @@ func (r *Runtime) await(p *sim.Proc, c *call, within time.Duration) error {
 	default:
 		return err
 	}
-	r.finish(c, err)
+	r.finishCall(c, err)
 	return err
 }
 
@@ -319,7 +319,7 @@ func (r *Runtime) failPending() {
 	}
 }
 
-func (r *Runtime) draw(s Span) time.Duration { return r.random.Between(s.Min, s.Max) }
+func (r *Runtime) randomLatency(s DurationRange) time.Duration { return r.random.Between(s.Min, s.Max) }
 
 // newID returns prefix followed by a unique ID of 64 hexadecimal digits.
 func (r *Runtime) newID(prefix string) string {
@@ -334,27 +334,27 @@ func (r *Runtime) newID(prefix string) string {
 
 // allocateIP returns the next free pod address, or "" if there is none. Like the host-local IPAM plugin, it allocates
 // round-robin.
-func (r *Runtime) address() string {
+func (r *Runtime) allocateIP() string {
 	size := 1 << (r.prefix.Addr().BitLen() - r.prefix.Bits())
 	for range size {
 		r.nextAddr = (r.nextAddr + 1) % size
 		if r.nextAddr < 2 || r.nextAddr == size-1 {
-			r.again = r.again || r.nextAddr == 0
+			r.addressesWrapped = r.addressesWrapped || r.nextAddr == 0
 			continue
 		}
 		b := r.prefix.Addr().As4()
 		n := uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
 		n += uint32(r.nextAddr)
 		ip := netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)}).String()
-		if !r.again || !r.used(ip) {
+		if !r.addressesWrapped || !r.isIPInUse(ip) {
 			return ip
 		}
 	}
 	return ""
 }
 
-func (r *Runtime) used(ip string) bool {
-	for _, pod := range r.order {
+func (r *Runtime) isIPInUse(ip string) bool {
+	for _, pod := range r.podOrder {
 		for _, s := range pod.sandboxes {
 			if s.IP == ip {
 				return true

@@ -13,7 +13,7 @@ import (
 )
 
 // fixture is a test machine that runs containerd, with helpers that call it as the kubelet would.
-type bench struct {
+type fixture struct {
 	t       *testing.T
 	kernel  *sim.Kernel
 	machine *hardware.Machine
@@ -21,10 +21,10 @@ type bench struct {
 	daemon  *hardware.Process
 }
 
-func newBench(t *testing.T) *bench {
+func newFixture(t *testing.T) *fixture {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
-	b := &bench{t: t, kernel: k}
+	b := &fixture{t: t, kernel: k}
 	b.machine = hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "m"})
 	b.runtime = New(b.machine, Options{PodCIDR: "10.244.3.0/24"})
 	b.machine.OnBoot(func() {
@@ -35,13 +35,15 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func (b *bench) run(d time.Duration) { require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d))) }
+func (b *fixture) run(d time.Duration) {
+	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
+}
 
 // call runs body as a process on the machine.
-func (b *bench) call(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
+func (b *fixture) call(body func(p *sim.Proc)) { b.machine.Scope().Go("caller", body) }
 
 // start creates and starts a container in a new sandbox, and returns it.
-func (b *bench) start(config Config) *Container {
+func (b *fixture) start(config Config) *Container {
 	var started *Container
 	b.call(func(p *sim.Proc) {
 		s, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "u", Namespace: "default", Name: "p"})
@@ -59,7 +61,7 @@ func (b *bench) start(config Config) *Container {
 	return started
 }
 
-func (b *bench) stop(c *Container, timeout time.Duration) (took time.Duration, err error) {
+func (b *fixture) stop(c *Container, timeout time.Duration) (took time.Duration, err error) {
 	b.call(func(p *sim.Proc) {
 		began := p.Now()
 		err = b.runtime.StopContainer(p, c, timeout)
@@ -70,7 +72,7 @@ func (b *bench) stop(c *Container, timeout time.Duration) (took time.Duration, e
 }
 
 func TestServerEndsSoonAfterSIGTERM(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	c := b.start(Config{})
 	assert.Equal(t, Running, c.State)
 	assert.True(t, c.Accepts(b.kernel.Now()))
@@ -82,7 +84,7 @@ func TestServerEndsSoonAfterSIGTERM(t *testing.T) {
 }
 
 func TestShellIgnoresSIGTERMUntilItIsKilled(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	c := b.start(Config{Argv: []string{"sh", "-c", "echo here; sleep 3600"}})
 	took, err := b.stop(c, 10*time.Second)
 	require.NoError(t, err)
@@ -93,7 +95,7 @@ func TestShellIgnoresSIGTERMUntilItIsKilled(t *testing.T) {
 }
 
 func TestContainersOutliveTheDaemonButNotTheMachine(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	c := b.start(Config{})
 	b.daemon.Exit(137, "fault")
 	b.call(func(p *sim.Proc) {
@@ -114,10 +116,10 @@ func TestContainersOutliveTheDaemonButNotTheMachine(t *testing.T) {
 	assert.False(t, status.Sandboxes[0].Ready)
 }
 
-func TestCallUnderWayFailsWhenTheDaemonEnds(t *testing.T) {
-	b := newBench(t)
+func TestInFlightCallFailsWhenDaemonExits(t *testing.T) {
+	b := newFixture(t)
 	var err error
-	b.call(func(p *sim.Proc) { _, err = b.runtime.PullImage(p, "image", Behaviour{Pulls: time.Minute}) })
+	b.call(func(p *sim.Proc) { _, err = b.runtime.PullImage(p, "image", Behavior{PullTime: time.Minute}) })
 	b.run(time.Second)
 	b.daemon.Exit(137, "fault")
 	b.run(time.Second)
@@ -125,17 +127,17 @@ func TestCallUnderWayFailsWhenTheDaemonEnds(t *testing.T) {
 }
 
 func TestLostDiskForgetsContainers(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.start(Config{})
 	b.machine.PowerOff()
-	b.machine.Disk().Lose()
+	b.machine.Disk().Wipe()
 	b.machine.PowerOn()
 	b.run(time.Second)
 	assert.Empty(t, slices.Collect(b.runtime.Containers()))
 }
 
-func TestAddressesAreHandedOutRoundTheRangeButNoneTwiceAtATime(t *testing.T) {
-	b := newBench(t)
+func TestPodIPsAreAllocatedRoundRobinWithoutDuplicates(t *testing.T) {
+	b := newFixture(t)
 	seen := map[string]bool{}
 	b.call(func(p *sim.Proc) {
 		stays, err := b.runtime.RunPodSandbox(p, Sandbox{PodUID: "stays"})

@@ -33,7 +33,7 @@ func ErrNoSandbox(id string) error {
 // RunPodSandbox creates and starts a sandbox. Only the identity, network and annotation fields of want are used.
 func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	s := &want
-	err := r.invoke(p, r.draw(r.options.Timing.Sandbox), func() error {
+	err := r.invoke(p, r.randomLatency(r.options.Timing.Sandbox), func() error {
 		if r.machine.Disk().Full() {
 			return fmt.Errorf("rpc error: code = Unknown desc = failed to reserve sandbox name: no space left on device")
 		}
@@ -41,7 +41,7 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 		s.Ready = true
 		s.CreatedAt = r.machine.Clock().Now()
 		if !s.HostNetwork {
-			s.IP = r.address()
+			s.IP = r.allocateIP()
 			if s.IP == "" {
 				return errors.New("rpc error: code = Unknown desc = failed to setup network for sandbox: " +
 					"no IP addresses available in range set")
@@ -51,7 +51,7 @@ func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 		if pod == nil {
 			pod = &podRecord{uid: s.PodUID}
 			r.pods[s.PodUID] = pod
-			r.order = append(r.order, pod)
+			r.podOrder = append(r.podOrder, pod)
 		}
 		pod.sandboxes = append([]*Sandbox{s}, pod.sandboxes...)
 		r.notify(s.PodUID)
@@ -103,14 +103,14 @@ func (r *Runtime) RemovePodSandbox(p *sim.Proc, id string) error {
 		if len(pod.sandboxes) == 0 {
 			r.forget(pod)
 		}
-		r.changed()
+		r.markChanged()
 		return nil
 	})
 }
 
 // PodAt returns the UID of the pod with the given IP address, or "" if there is none.
 func (r *Runtime) PodAt(address string) types.UID {
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		for _, s := range pod.sandboxes {
 			if s.Ready && s.IP == address {
 				return s.PodUID
@@ -122,16 +122,16 @@ func (r *Runtime) PodAt(address string) types.UID {
 
 func (r *Runtime) forget(pod *podRecord) {
 	delete(r.pods, pod.uid)
-	for i, other := range r.order {
+	for i, other := range r.podOrder {
 		if other == pod {
-			r.order = append(r.order[:i:i], r.order[i+1:]...)
+			r.podOrder = append(r.podOrder[:i:i], r.podOrder[i+1:]...)
 			return
 		}
 	}
 }
 
 func (r *Runtime) sandbox(id string) (*Sandbox, *podRecord) {
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		if s := pod.sandbox(id); s != nil {
 			return s, pod
 		}
@@ -175,8 +175,8 @@ func (r *Runtime) Pods() ([]PodStatus, error) {
 	if r.daemon == nil {
 		return nil, ErrUnavailable
 	}
-	all := make([]PodStatus, 0, len(r.order))
-	for _, pod := range r.order {
+	all := make([]PodStatus, 0, len(r.podOrder))
+	for _, pod := range r.podOrder {
 		all = append(all, PodStatus{pod.uid, pod.sandboxes, pod.containers})
 	}
 	return all, nil

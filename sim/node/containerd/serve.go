@@ -11,17 +11,17 @@ import (
 
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless its behavior says when it becomes ready or unhealthy.
-func (c *Container) Serves() bool {
-	return c.shell == nil || c.serving || c.Behaviour.Ready > 0 || c.Behaviour.Healthy > 0
+func (c *Container) IsServer() bool {
+	return c.shell == nil || c.serving || c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0
 }
 
 // Accepts reports whether the container accepts connections at time t, which requires it to be ready and still running.
-func (c *Container) Accepts(t sim.Time) bool { return c.Serves() && c.Answers(t) }
+func (c *Container) Accepts(t sim.Time) bool { return c.IsServer() && c.IsReadyAt(t) }
 
 // findListener returns the container in a sandbox that accepts connections on a port, or nil. With the host network,
 // the container must be known to use that port, because all other ports belong to the machine. If nothing listens, the
 // exit of a container is recorded as the cause.
-func (r *Runtime) listening(s *Sandbox, pod *podRecord, port int) *Container {
+func (r *Runtime) findListener(s *Sandbox, pod *podRecord, port int) *Container {
 	now := r.kernel.Now()
 	var found *Container
 	for _, c := range pod.containers { // the containers are ordered newest first
@@ -29,10 +29,10 @@ func (r *Runtime) listening(s *Sandbox, pod *podRecord, port int) *Container {
 		case c.SandboxID != s.ID || c.process != nil:
 		case !c.Accepts(now):
 			if found == nil {
-				r.kernel.Because(c.Exit)
+				r.kernel.Because(c.ExitEvent)
 			}
 		default:
-			if listens, named := c.offer().listensOn(port&^hardware.UDP, port&hardware.UDP != 0); named {
+			if listens, named := c.serverSpec().listensOn(port&^hardware.UDP, port&hardware.UDP != 0); named {
 				return c
 			} else if listens && !s.HostNetwork {
 				found = c
@@ -45,17 +45,17 @@ func (r *Runtime) listening(s *Sandbox, pod *podRecord, port int) *Container {
 // ServerAt returns the container that a probe of c reaches on a port: c itself or another container in its pod. It
 // returns nil if nothing listens there.
 func (c *Container) ServerAt(port int) *Container {
-	if listens, _ := c.offer().listensOn(port, false); c.process != nil || listens && c.Serves() {
+	if listens, _ := c.serverSpec().listensOn(port, false); c.process != nil || listens && c.IsServer() {
 		return c
 	}
 	if s := c.pod.sandbox(c.SandboxID); s != nil {
-		return c.runtime.listening(s, c.pod, port)
+		return c.runtime.findListener(s, c.pod, port)
 	}
 	return nil
 }
 
 // podIP returns the IP address of the container's pod, or "" if the pod uses the host network.
-func (c *Container) address() string {
+func (c *Container) podIP() string {
 	if s := c.pod.sandbox(c.SandboxID); s != nil {
 		return s.IP
 	}
@@ -69,13 +69,13 @@ func (r *Runtime) socket(address string, port int) (s hardware.Socket, known boo
 	if r.bootID != r.machine.BootID() { // pods from before the reboot no longer exist
 		return s, known
 	}
-	for _, pod := range r.order {
+	for _, pod := range r.podOrder {
 		for _, sandbox := range pod.sandboxes {
 			if !sandbox.Ready || sandbox.IP != address || sandbox.HostNetwork != (address == "") {
 				continue
 			}
 			known = true
-			if c := r.listening(sandbox, pod, port); c != nil {
+			if c := r.findListener(sandbox, pod, port); c != nil {
 				return c.socket(), true
 			}
 		}
@@ -86,15 +86,15 @@ func (r *Runtime) socket(address string, port int) (s hardware.Socket, known boo
 // socket returns the container's listening socket, creating it on first use.
 func (c *Container) socket() hardware.Socket {
 	if c.server == nil {
-		c.server = hardware.NewServer(c.answer)
+		c.server = hardware.NewServer(c.handleRequest)
 		c.sockets = c.runtime.machine.NewSockets(c.scope)
 	}
 	return hardware.Socket{Owner: c.sockets, Accept: c.server.Accept}
 }
 
 // handleRequest responds to a request. If the container hangs, the request gets no response.
-func (c *Container) answer(call *hardware.Call) {
-	if c.AnswersLiveness(c.runtime.kernel.Now()) && !c.worksOn(call) {
+func (c *Container) handleRequest(call *hardware.Call) {
+	if c.IsLiveAt(c.runtime.kernel.Now()) && !c.deferRequest(call) {
 		c.reply(call)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // request sends a request to a port on the pod's IP address with a two-second timeout, and returns the resulting error.
-func (b *bench) ask(port string) error {
+func (b *fixture) request(port string) error {
 	status, err := b.runtime.Status("u")
 	require.NoError(b.t, err)
 	outcome := error(hardware.ErrConnectionLost)
@@ -21,7 +21,7 @@ func (b *bench) ask(port string) error {
 		t.Start(status.Sandboxes[0].IP+":"+port, "hello", 2*time.Second, func(resp any, err error) {
 			outcome = err
 			if err == nil {
-				code, _ := resp.(hardware.HTTPAnswer).HTTPStatus()
+				code, _ := resp.(hardware.HTTPResponse).HTTPStatus()
 				assert.Equal(b.t, 200, code)
 			}
 		})
@@ -32,25 +32,25 @@ func (b *bench) ask(port string) error {
 }
 
 func TestServerListensOnItsPortsOnceItIsReady(t *testing.T) {
-	b := newBench(t)
-	b.start(Config{Ports: []int{80, 8080}, Behaviour: Behaviour{Ready: 4 * time.Second}})
-	require.ErrorIs(t, b.ask("80"), hardware.ErrRefused, "it runs, and is not ready yet")
+	b := newFixture(t)
+	b.start(Config{Ports: []int{80, 8080}, Behavior: Behavior{ReadyAfter: 4 * time.Second}})
+	require.ErrorIs(t, b.request("80"), hardware.ErrRefused, "it runs, and is not ready yet")
 	b.run(2 * time.Second)
-	require.NoError(t, b.ask("80"))
-	require.NoError(t, b.ask("8080"))
-	require.ErrorIs(t, b.ask("443"), hardware.ErrRefused)
+	require.NoError(t, b.request("80"))
+	require.NoError(t, b.request("8080"))
+	require.ErrorIs(t, b.request("443"), hardware.ErrRefused)
 }
 
 func TestServerWithoutDeclaredPortsListensOnAny(t *testing.T) {
-	b := newBench(t)
+	b := newFixture(t)
 	b.start(Config{})
-	require.NoError(t, b.ask("80"))
-	require.NoError(t, b.ask("9090"))
+	require.NoError(t, b.request("80"))
+	require.NoError(t, b.request("9090"))
 }
 
 // Otherwise, a host-network server would answer in place of an API server that is down.
-func TestServerWithoutDeclaredPortsTakesNoneOfTheMachines(t *testing.T) {
-	b := newBench(t)
+func TestHostNetworkServerListensOnlyOnDeclaredPorts(t *testing.T) {
+	b := newFixture(t)
 	b.start(Config{})
 	status, err := b.runtime.Status("u")
 	require.NoError(t, err)
@@ -58,46 +58,46 @@ func TestServerWithoutDeclaredPortsTakesNoneOfTheMachines(t *testing.T) {
 	s, known := b.runtime.socket("", 6443)
 	assert.True(t, known)
 	assert.Nil(t, s.Accept)
-	status.Containers[0].Ports, status.Containers[0].offered = []int{6443}, nil
+	status.Containers[0].Ports, status.Containers[0].servedEndpoints = []int{6443}, nil
 	s, _ = b.runtime.socket("", 6443)
 	assert.NotNil(t, s.Accept)
 }
 
 func TestServerThatHangsAcceptsAndDoesNotAnswer(t *testing.T) {
-	b := newBench(t)
-	b.start(Config{Behaviour: Behaviour{Healthy: 3 * time.Second}})
-	require.NoError(t, b.ask("80"))
+	b := newFixture(t)
+	b.start(Config{Behavior: Behavior{UnhealthyAfter: 3 * time.Second}})
+	require.NoError(t, b.request("80"))
 	b.run(time.Second)
-	require.ErrorIs(t, b.ask("80"), sim.ErrTimeout)
+	require.ErrorIs(t, b.request("80"), sim.ErrTimeout)
 }
 
 func TestServerServesUntilItHasStopped(t *testing.T) {
-	b := newBench(t)
-	c := b.start(Config{Behaviour: Behaviour{Stops: 4 * time.Second, StopsSet: true}})
+	b := newFixture(t)
+	c := b.start(Config{Behavior: Behavior{StopTime: 4 * time.Second, HasStopTime: true}})
 	b.machine.Scope().After(0, "SIGTERM", func() { b.runtime.terminate(c) })
-	require.NoError(t, b.ask("80"))
+	require.NoError(t, b.request("80"))
 	require.True(t, c.Stopping)
 	b.run(2 * time.Second)
-	require.ErrorIs(t, b.ask("80"), hardware.ErrRefused, "its sandbox is still there")
+	require.ErrorIs(t, b.request("80"), hardware.ErrRefused, "its sandbox is still there")
 }
 
-func TestPlayedCommandListensNowhere(t *testing.T) {
-	b := newBench(t)
+func TestSimulatedCommandDoesNotListen(t *testing.T) {
+	b := newFixture(t)
 	b.start(Config{Argv: []string{"sleep", "3600"}})
-	require.ErrorIs(t, b.ask("80"), hardware.ErrRefused)
+	require.ErrorIs(t, b.request("80"), hardware.ErrRefused)
 }
 
-func TestRequestUnderWayIsBrokenOffWhenTheContainerDies(t *testing.T) {
-	b := newBench(t)
-	b.start(Config{Behaviour: Behaviour{Healthy: time.Millisecond}})
+func TestInFlightRequestIsResetWhenContainerDies(t *testing.T) {
+	b := newFixture(t)
+	b.start(Config{Behavior: Behavior{UnhealthyAfter: time.Millisecond}})
 	b.machine.Scope().After(time.Second, "crash", func() { b.runtime.Crash("default", "p") })
-	require.ErrorIs(t, b.ask("80"), hardware.ErrReset)
+	require.ErrorIs(t, b.request("80"), hardware.ErrReset)
 }
 
-func TestAnEarlierBootsPodsHaveNoAddress(t *testing.T) {
-	b := newBench(t)
+func TestPodIPsAreGoneAfterReboot(t *testing.T) {
+	b := newFixture(t)
 	b.start(Config{})
-	require.NoError(t, b.ask("80"))
+	require.NoError(t, b.request("80"))
 	b.machine.PowerOff()
 	b.machine.PowerOn()
 	b.machine.Scope().After(0, "ask", func() {
@@ -109,8 +109,8 @@ func TestAnEarlierBootsPodsHaveNoAddress(t *testing.T) {
 	b.run(time.Second)
 }
 
-func TestAnswersCostNothingOnceTheyAreKnown(t *testing.T) {
-	b := newBench(t)
+func TestCachedResponsesDoNotAllocate(t *testing.T) {
+	b := newFixture(t)
 	c := b.start(Config{Image: "nginx"})
 	assert.Equal(t, 404, c.Get("/healthz").Status)
 	assert.Zero(t, testing.AllocsPerRun(10, func() { c.Get("/healthz") }))

@@ -13,16 +13,16 @@ import (
 // wget. Leaves out: most startup output, errors, and requests from probes or a scenario's traffic.
 
 // maxLoggedRequests keeps a request loop from filling memory with log lines. The value is a heuristic.
-const mostRequestsLogged = 10_000
+const maxLoggedRequests = 10_000
 
 // writeStartupLog writes the first lines of a server's log. It runs when the log is first needed, because most logs are
 // never read.
-func (c *Container) logStart() {
+func (c *Container) writeStartupLog() {
 	if len(c.Log) > 0 || c.shell != nil || c.image.Entry == nil || c.Started == 0 {
 		return
 	}
 	text := strings.ReplaceAll(images.Text("log "+c.image.Name), "{date}", c.StartedAt.UTC().Format("2006/01/02 15:04:05"))
-	for line := range strings.Lines(c.fill(text, "")) {
+	for line := range strings.Lines(c.expandPlaceholders(text, "")) {
 		c.Log = append(c.Log, LogLine{At: c.StartedAt, Text: strings.TrimSuffix(line, "\n")})
 	}
 }
@@ -31,10 +31,10 @@ func (c *Container) logStart() {
 func (c *Container) reply(call *hardware.Call) {
 	page := c.pageFor(call.Request)
 	r, ok := call.Request.(*api.Request)
-	if ok && c.image.Entry != nil && len(c.Log) < mostRequestsLogged &&
+	if ok && c.image.Entry != nil && len(c.Log) < maxLoggedRequests &&
 		(strings.HasPrefix(r.UserAgent, "curl") || strings.HasPrefix(r.UserAgent, "Wget")) {
 		if text := images.Text("access " + c.image.Name); text != "" {
-			c.logStart()
+			c.writeStartupLog()
 			_, _ = (&logWriter{container: c}).Write([]byte(strings.NewReplacer("{client}", call.RemoteIP(),
 				"{time}", c.runtime.machine.Clock().Now().UTC().Format("02/Jan/2006:15:04:05 -0700"), "{path}", r.Path,
 				"{status}", strconv.Itoa(page.Status), "{size}", strconv.Itoa(len(page.Body)),

@@ -22,30 +22,30 @@ import (
 
 // UnsimulatedRunTime is how long an unsimulated program runs in an init container or Job container. The value is a
 // heuristic.
-const UnplayedFor = 2 * time.Second
+const UnsimulatedRunTime = 2 * time.Second
 
 // UnsimulatedWarnings returns one warning for each container that must run to completion but uses programs that ksim
 // does not simulate. job is true if the pod belongs to a Job. Containers with a behavior annotation are skipped.
-func Unplayed(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
-	look := func(list string, containers []corev1.Container, ends func(*corev1.Container) bool) {
+func UnsimulatedWarnings(annotations map[string]string, spec *corev1.PodSpec, job bool) (notes []string) {
+	check := func(list string, containers []corev1.Container, ends func(*corev1.Container) bool) {
 		for i := range containers {
 			c := &containers[i]
 			if _, described := annotations[AnnotationPrefix+c.Name]; described || !ends(c) {
 				continue
 			}
-			if what := Foreign(commandOf(c)); what != "" {
+			if what := UnsimulatedPrograms(commandOf(c)); what != "" {
 				notes = append(notes, fmt.Sprintf("ksim does not run %s of the %s %s: it is assumed to end with status 0 after %s",
-					what, list, c.Name, UnplayedFor))
+					what, list, c.Name, UnsimulatedRunTime))
 			}
 		}
 	}
-	look("init container", spec.InitContainers, func(c *corev1.Container) bool { return !sidecar(c) })
-	look("container", spec.Containers, func(c *corev1.Container) bool { return job || runsOnce(spec, c) })
+	check("init container", spec.InitContainers, func(c *corev1.Container) bool { return !isSidecar(c) })
+	check("container", spec.Containers, func(c *corev1.Container) bool { return job || runsOnce(spec, c) })
 	return notes
 }
 
 // PodTemplateOf returns the pod template of a workload, or the equivalent for a Pod. It returns nil for other objects.
-func Template(obj any) *corev1.PodTemplateSpec {
+func PodTemplateOf(obj any) *corev1.PodTemplateSpec {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		return &corev1.PodTemplateSpec{ObjectMeta: o.ObjectMeta, Spec: o.Spec}
@@ -67,17 +67,17 @@ func Template(obj any) *corev1.PodTemplateSpec {
 
 // UnknownServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
 // for them, but neither the image table nor an annotation says what they serve.
-func Guessed(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
+func UnknownServerImages(annotations map[string]string, spec *corev1.PodSpec) (list []string) {
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
 		asked := len(c.Ports) > 0
 		for _, probe := range [...]*corev1.Probe{c.LivenessProbe, c.ReadinessProbe, c.StartupProbe} {
 			asked = asked || probe != nil && probe.Exec == nil
 		}
-		if !asked || images.Find(c.Image, nil).Entry != nil || Foreign(commandOf(c)) == "" {
+		if !asked || images.Find(c.Image, nil).Entry != nil || UnsimulatedPrograms(commandOf(c)) == "" {
 			continue
 		}
-		if b, _ := BehaviourOf(annotations, c.Name); b.Serves == nil { // the kubelet reports an invalid annotation
+		if b, _ := BehaviorOf(annotations, c.Name); b.Serves == nil { // the kubelet reports an invalid annotation
 			list = append(list, c.Image)
 		}
 	}
@@ -85,7 +85,7 @@ func Guessed(annotations map[string]string, spec *corev1.PodSpec) (list []string
 }
 
 // UnknownServerWarning returns the warning for an image whose responses ksim has to assume.
-func GuessWarning(image string) string {
+func UnknownServerWarning(image string) string {
 	return "ksim does not know what " + image + " serves: it answers every path of the ports that its pod names; to " +
 		"change that, annotate the pod with " + AnnotationPrefix + `CONTAINER: "ports=8080 paths=/healthz"`
 }
@@ -104,13 +104,13 @@ func commandOf(c *corev1.Container) []string {
 
 // UnsimulatedPrograms returns a comma-separated list of the programs in a command that ksim does not simulate, or "" if
 // it simulates all of them.
-func Foreign(argv []string) string {
+func UnsimulatedPrograms(argv []string) string {
 	if len(argv) == 0 || strings.HasPrefix(argv[0], "-") {
 		return "the program"
 	}
 	script, found := inlineScript(argv)
 	if !found {
-		return foreignTo(path.Base(argv[0]))
+		return nameIfUnsimulated(path.Base(argv[0]))
 	}
 	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
 	if err != nil {
@@ -124,7 +124,7 @@ func Foreign(argv []string) string {
 			functions[n.Name.Value] = true
 		case *syntax.CallExpr:
 			if len(n.Args) > 0 && n.Args[0].Lit() != "" {
-				if name := foreignTo(path.Base(n.Args[0].Lit())); name != "" && !slices.Contains(names, name) {
+				if name := nameIfUnsimulated(path.Base(n.Args[0].Lit())); name != "" && !slices.Contains(names, name) {
 					names = append(names, name)
 				}
 			}
@@ -135,25 +135,25 @@ func Foreign(argv []string) string {
 }
 
 // NetworkTools returns the names of the administrator's programs that can also run in containers.
-func Network() []string {
+func NetworkTools() []string {
 	return []string{"curl", "wget", "nslookup", "dig", "nc", "ping", "tar", "uname", "kubectl", "etcdctl", "etcdutl"}
 }
 
 // nameIfUnsimulated returns name, or "" if ksim simulates a program with that name.
-func foreignTo(name string) string {
+func nameIfUnsimulated(name string) string {
 	for _, p := range slices.Concat(shellutils.Runners(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
 		if p.Name == name {
 			return ""
 		}
 	}
-	if slices.Contains(Network(), name) || slices.Contains(own, name) {
+	if slices.Contains(NetworkTools(), name) || slices.Contains(containerOnlyPrograms, name) {
 		return ""
 	}
 	return name
 }
 
 // isSidecar reports whether an init container keeps running alongside the main containers.
-func sidecar(c *corev1.Container) bool {
+func isSidecar(c *corev1.Container) bool {
 	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
@@ -165,10 +165,10 @@ func runsOnce(spec *corev1.PodSpec, c *corev1.Container) bool {
 
 // RunsToCompletion reports whether a pod's container is expected to exit. That is true for init containers other than
 // sidecars, Job containers, and scripts that run once.
-func Awaited(pod *corev1.Pod, name string) bool {
+func RunsToCompletion(pod *corev1.Pod, name string) bool {
 	for i := range pod.Spec.InitContainers {
 		if c := &pod.Spec.InitContainers[i]; c.Name == name {
-			return !sidecar(c)
+			return !isSidecar(c)
 		}
 	}
 	for i := range pod.Spec.Containers {
@@ -181,15 +181,15 @@ func Awaited(pod *corev1.Pod, name string) bool {
 
 // Warnings returns warnings about the containers in a new object that ksim simulates only partially.
 func (r *Registry) Warnings(obj api.Object) []string {
-	t := Template(obj)
+	t := PodTemplateOf(obj)
 	if t == nil {
 		return nil
 	}
 	res := api.ResourceOf(obj)
-	list := Unplayed(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
-	for _, image := range Guessed(t.Annotations, &t.Spec) {
+	list := UnsimulatedWarnings(t.Annotations, &t.Spec, res == api.Jobs || res == api.CronJobs)
+	for _, image := range UnknownServerImages(t.Annotations, &t.Spec) {
 		if r.FirstWarning(image) {
-			list = append(list, GuessWarning(image))
+			list = append(list, UnknownServerWarning(image))
 		}
 	}
 	return list

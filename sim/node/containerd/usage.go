@@ -24,20 +24,20 @@ import (
 
 // Load is a program's resource usage. In an annotation, a zero field means the image's default.
 type Load struct {
-	MilliCPU int64         // constant CPU usage, in millicores
-	Memory   int64         // memory usage, in bytes
-	Request  time.Duration // CPU time per request; a response takes at least this long
+	MilliCPU      int64         // constant CPU usage, in millicores
+	Memory        int64         // memory usage, in bytes
+	CPUPerRequest time.Duration // CPU time per request; a response takes at least this long
 }
 
 // set parses the value of the annotation key cpu, memory or request.
 func (l *Load) set(key, value string) (err error) {
 	if key == "request" {
-		l.Request, err = behaviourDuration(value, "")
+		l.CPUPerRequest, err = parseBehaviorDuration(value, "")
 		return err
 	}
 	amount, err := resource.ParseQuantity(value)
 	switch {
-	case err != nil || amount.Sign() < 0 || key == "cpu" && amount.CmpInt64(mostCores) > 0:
+	case err != nil || amount.Sign() < 0 || key == "cpu" && amount.CmpInt64(maxCores) > 0:
 		return fmt.Errorf("want a quantity as in a container's resources, such as 250m or 64Mi, found %q", value)
 	case key == "cpu":
 		l.MilliCPU = amount.MilliValue()
@@ -48,15 +48,15 @@ func (l *Load) set(key, value string) (err error) {
 }
 
 const (
-	mebi      = 1 << 20
-	mostCores = 1024
+	mebi     = 1 << 20
+	maxCores = 1024
 	// defaultRequestCost is the CPU time per request if a server's Load specifies none. An estimate for nginx with a new
 	// connection; not measured.
-	cheapRequest = 200 * time.Microsecond
+	defaultRequestCost = 200 * time.Microsecond
 	// quotaPeriod is the period over which a CPU limit is enforced (the kubelet's cpuCFSQuotaPeriod).
 	quotaPeriod = 100 * time.Millisecond
 	// timeToOOM is how long a program takes to reach its memory limit. An estimate; not measured.
-	allocating = 300 * time.Millisecond
+	timeToOOM = 300 * time.Millisecond
 )
 
 // imageLoads holds the resource usage of idle programs. The values are estimates, close to what kubectl top shows in a
@@ -69,16 +69,16 @@ var imageLoads = map[string]Load{
 }
 
 // usageMeter tracks a container's CPU usage.
-type meter struct {
-	cost     time.Duration     // CPU time per request
-	spent    time.Duration     // total CPU time spent on requests
-	busyTill sim.Time          // when the container will have finished all queued requests
-	period   int64             // the index of the quota period that contains busyUntil
-	inPeriod time.Duration     // CPU time used in that quota period by busyUntil
-	scripts  []*program.Budget // the execution budgets of the running scripts
-	spun     time.Duration     // CPU time used by busy loops up to loopsCountedUntil
-	spunTill sim.Time
-	counted  time.Duration // the part of the container's CPU time that was already added to the machine's counter
+type usageMeter struct {
+	requestCost       time.Duration     // CPU time per request
+	requestCPU        time.Duration     // total CPU time spent on requests
+	busyUntil         sim.Time          // when the container will have finished all queued requests
+	period            int64             // the index of the quota period that contains busyUntil
+	usedInPeriod      time.Duration     // CPU time used in that quota period by busyUntil
+	scripts           []*program.Budget // the execution budgets of the running scripts
+	loopCPU           time.Duration     // CPU time used by busy loops up to loopsCountedUntil
+	loopsCountedUntil sim.Time
+	reportedCPU       time.Duration // the part of the container's CPU time that was already added to the machine's counter
 }
 
 // load returns the container's resource usage, taken from its annotation or else from the defaults for its command or
@@ -91,14 +91,14 @@ func (c *Container) load() Load {
 	case !known:
 		usual = Load{MilliCPU: 1, Memory: 10 * mebi}
 	}
-	own := c.demanded()
+	own := c.configuredLoad()
 	return Load{cmp.Or(own.MilliCPU, usual.MilliCPU), cmp.Or(own.Memory, usual.Memory),
-		cmp.Or(own.Request, usual.Request)}
+		cmp.Or(own.CPUPerRequest, usual.CPUPerRequest)}
 }
 
 // configuredLoad returns the usage that is set explicitly, by the container's annotation or by the flags of stress.
-func (c *Container) demanded() Load {
-	own := c.Behaviour.Load
+func (c *Container) configuredLoad() Load {
+	own := c.Behavior.Load
 	words := c.Argv
 	if script, found := inlineScript(words); found {
 		words = strings.Fields(script)
@@ -131,7 +131,7 @@ func (c *Container) demanded() Load {
 	if !hangs {
 		cores += hogs
 	}
-	return Load{cmp.Or(own.MilliCPU, cores*1000), cmp.Or(own.Memory, total+hogs*each), own.Request}
+	return Load{cmp.Or(own.MilliCPU, cores*1000), cmp.Or(own.Memory, total+hogs*each), own.CPUPerRequest}
 }
 
 // stressBytes parses a size argument of stress, such as 150M. Units are powers of 1024.
@@ -146,63 +146,63 @@ func stressBytes(text string) int64 {
 
 // limitMemory schedules an OOM kill if the container is configured to use more memory than its limit.
 func (c *Container) limitMemory() {
-	if limit, has := c.Limits[corev1.ResourceMemory]; has && !limit.IsZero() && c.demanded().Memory > limit.Value() {
-		c.scope.After(allocating, "ContainerDied", func() { c.runtime.ended(c, 137, "OOMKilled") })
+	if limit, has := c.Limits[corev1.ResourceMemory]; has && !limit.IsZero() && c.configuredLoad().Memory > limit.Value() {
+		c.scope.After(timeToOOM, "ContainerDied", func() { c.runtime.recordExit(c, 137, "OOMKilled") })
 	}
 }
 
 // deferRequest accounts for a request's CPU time. It returns true if it takes over the request, which is then answered
 // once the container has had that CPU time. Such requests are served one at a time, and are throttled until the next
 // period when the quota is used up.
-func (c *Container) worksOn(call *hardware.Call) bool {
+func (c *Container) deferRequest(call *hardware.Call) bool {
 	m := &c.meter
-	if c.ownAnswer != nil && c.ownAnswer(call) {
+	if c.customHandler != nil && c.customHandler(call) {
 		return true
 	}
-	if m.spent == 0 {
-		m.cost = c.load().Request
+	if m.requestCPU == 0 {
+		m.requestCost = c.load().CPUPerRequest
 	}
-	cost := m.cost
+	cost := m.requestCost
 	if cost == 0 {
-		m.spent += cheapRequest
+		m.requestCPU += defaultRequestCost
 		return false
 	}
 	now, quota := c.runtime.kernel.Now(), quotaPeriod
 	if limit := c.Limits.Cpu().MilliValue(); limit > 0 && limit < 1000 {
 		quota = max(quotaPeriod*time.Duration(limit)/1000, time.Millisecond)
 	}
-	at := max(now, m.busyTill).Sub(c.Started)
-	if at-now.Sub(c.Started) > longestQueue {
+	at := max(now, m.busyUntil).Sub(c.Started)
+	if at-now.Sub(c.Started) > maxBacklog {
 		return true // the backlog is full, so the request gets no response
 	}
-	for left := min(cost, longestQueue); left > 0; {
+	for left := min(cost, maxBacklog); left > 0; {
 		if period := int64(at / quotaPeriod); period != m.period {
-			m.period, m.inPeriod = period, 0
+			m.period, m.usedInPeriod = period, 0
 		}
 		end := time.Duration(m.period+1) * quotaPeriod
-		run := min(left, quota-m.inPeriod, end-at)
+		run := min(left, quota-m.usedInPeriod, end-at)
 		at = at + run
 		left = left - run
-		m.inPeriod = m.inPeriod + run
+		m.usedInPeriod = m.usedInPeriod + run
 		if left > 0 {
 			at = end
 		}
 	}
-	m.busyTill = c.Started.Add(at)
-	c.scope.At(m.busyTill, "answer", func() {
-		m.spent += cost
+	m.busyUntil = c.Started.Add(at)
+	c.scope.At(m.busyUntil, "answer", func() {
+		m.requestCPU += cost
 		c.reply(call)
 	})
 	return true
 }
 
 // maxBacklog is the most work that a server queues. A heuristic that stands for the backlog of its listening socket.
-const longestQueue = time.Minute
+const maxBacklog = time.Minute
 
 // meterScript allows a script in the container to loop forever, and counts such loops as CPU usage while its process
 // lives.
 func (c *Container) meterScript(p *hardware.Process, b *program.Budget) {
-	b.Spins, c.meter.scripts = true, append(c.meter.scripts, b)
+	b.SpinWhenExceeded, c.meter.scripts = true, append(c.meter.scripts, b)
 	p.Scope().OnKill(func() {
 		c.meter.scripts = slices.DeleteFunc(c.meter.scripts, func(other *program.Budget) bool { return other == b })
 	})
@@ -210,16 +210,16 @@ func (c *Container) meterScript(p *hardware.Process, b *program.Budget) {
 
 // countLoops adds the CPU time of busy loops since the last reading: one core per loop, capped at milliCores in total.
 // Loops that have ended in the meantime are not counted.
-func (m *meter) countLoops(now sim.Time, milliCores int64) {
+func (m *usageMeter) countLoops(now sim.Time, milliCores int64) {
 	var used time.Duration
 	since := now
 	for _, b := range m.scripts {
-		if b.SpinsSince != 0 {
-			from := max(b.SpinsSince, m.spunTill)
+		if b.SpinStart != 0 {
+			from := max(b.SpinStart, m.loopsCountedUntil)
 			used, since = used+now.Sub(from), min(since, from)
 		}
 	}
-	m.spun, m.spunTill = m.spun+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
+	m.loopCPU, m.loopsCountedUntil = m.loopCPU+min(used, now.Sub(since)/1000*time.Duration(milliCores)), now
 }
 
 // reading returns the container's usage counters on a machine whose CPU capacity is milliCores.
@@ -229,9 +229,9 @@ func (c *Container) reading(milliCores int64) metrics.Reading {
 		milliCores = min(milliCores, limit)
 	}
 	steady := min(load.MilliCPU, milliCores)
-	cpu := c.meter.spent + now.Sub(c.Started)/1000*time.Duration(steady)
+	cpu := c.meter.requestCPU + now.Sub(c.Started)/1000*time.Duration(steady)
 	c.meter.countLoops(now, milliCores-steady)
-	cpu += c.meter.spun
+	cpu += c.meter.loopCPU
 	if limit := c.Limits.Memory().Value(); limit > 0 {
 		load.Memory = min(load.Memory, limit)
 	}
@@ -268,9 +268,9 @@ func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
 	for _, c := range r.All() {
 		if c.State == Running {
 			one := c.reading(cores)
-			used = used + one.CPU - c.meter.counted
+			used = used + one.CPU - c.meter.reportedCPU
 			memory = memory + one.Memory
-			c.meter.counted = one.CPU
+			c.meter.reportedCPU = one.CPU
 			next.Containers = append(next.Containers, one)
 		}
 	}
@@ -282,7 +282,7 @@ func (r *Runtime) Readings(capacity corev1.ResourceList) *metrics.Readings {
 
 // RunCompanion runs a process on the machine for as long as the container runs, to simulate part of the container's
 // program. main returns a handler that sees each request first, and returns false to leave it to the default handling.
-func (c *Container) Accompany(main func(*hardware.Process) (answer func(*hardware.Call) bool)) {
-	p := c.runtime.machine.Start(c.Program(), func(p *hardware.Process) { c.ownAnswer = main(p) })
+func (c *Container) RunCompanion(main func(*hardware.Process) (answer func(*hardware.Call) bool)) {
+	p := c.runtime.machine.Start(c.Program(), func(p *hardware.Process) { c.customHandler = main(p) })
 	c.scope.OnKill(func() { p.Signal(hardware.SIGKILL) })
 }

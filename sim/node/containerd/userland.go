@@ -26,22 +26,22 @@ func isShell(name string) bool {
 
 // simulatedCommand returns the command that the simulated userland runs in the container. It returns nil if ksim does
 // not simulate the container's program, as is the case for most images.
-func (c *Container) command() []string {
+func (c *Container) simulatedCommand() []string {
 	if len(c.Argv) == 0 && c.image.Entry != nil && c.image.Shell {
 		return []string{"sh"}
 	}
-	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.Plays(c.Argv) {
+	if len(c.Argv) == 0 || strings.HasPrefix(c.Argv[0], "-") || !c.CanSimulate(c.Argv) {
 		return nil
 	}
 	return c.Argv
 }
 
 // runMain runs a command as the container's PID 1.
-func (c *Container) main(argv []string) {
+func (c *Container) runMain(argv []string) {
 	r, log := c.runtime, &logWriter{container: c}
 	switch {
 	case !c.Stdin:
-		c.stdin = program.Text("")
+		c.stdin = program.TextPipe("")
 	case c.TTY:
 		c.stdin = program.NewTTY(log)
 		c.stdin.TTY().Interrupt = c.Interrupt
@@ -51,15 +51,15 @@ func (c *Container) main(argv []string) {
 	c.shell = r.machine.StartInit(path.Base(argv[0]), func(p *hardware.Process) {
 		p.OnTerm(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
-			shell := c.newShell(p, c.findOwn)
+			shell := c.newShell(p, c.findForMainCommand)
 			c.meterScript(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
-			log.end()
+			log.flush()
 			p.Exit(status, "")
 		})
 	})
 	c.shell.Contain(rootDir+c.ID, c.Mounts)
-	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.ended(c, status.Code, "") })
+	c.shell.Wait(c.scope, func(status hardware.ExitStatus) { r.recordExit(c, status.Code, "") })
 }
 
 // Input returns the container's stdin. It returns nil if the container has none or ksim does not simulate its program.
@@ -71,10 +71,10 @@ func (c *Container) Input() *program.Pipe {
 }
 
 // WriteAndCloseStdin writes text to the container's stdin and then closes it.
-func (c *Container) Feed(text string) {
+func (c *Container) WriteAndCloseStdin(text string) {
 	if input := c.Input(); input != nil {
 		_, _ = input.Write([]byte(text)) // the container may not be reading its stdin
-		input.End()
+		input.CloseWrite()
 	}
 }
 
@@ -88,14 +88,14 @@ func (c *Container) Interrupt() {
 // newShell returns a shell that runs as process p in the container.
 func (c *Container) newShell(p *hardware.Process, find func(string) *program.Program) *bash.Shell {
 	shell := bash.New(c.Environment(), find)
-	shell.Lead(p)
+	shell.AttachProcess(p)
 	return shell
 }
 
 // run runs a command to completion and returns its exit status.
 func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, streams program.Streams) int {
 	argv = slices.Clone(argv)
-	if name := path.Base(argv[0]); c.simulated(name) && !c.isScript(argv[0]) {
+	if name := path.Base(argv[0]); c.isSimulated(name) && !c.isScript(argv[0]) {
 		argv[0] = name
 	}
 	if _, isScript := inlineScript(argv); !isScript || !isShell(argv[0]) {
@@ -109,7 +109,7 @@ func (c *Container) run(proc *sim.Proc, shell *bash.Shell, argv []string, stream
 	if len(params) > 0 {
 		name, params = params[0], params[1:]
 	}
-	return shell.WithParams(name, params).Script(proc, invocation.Operands[0], streams)
+	return shell.WithParams(name, params).RunScript(proc, invocation.Operands[0], streams)
 }
 
 // inlineScript returns the script of a command such as sh -c SCRIPT or env bash -euo pipefail -c SCRIPT.
@@ -136,11 +136,11 @@ func (c *Container) Environment() *program.Environment {
 	env := program.NewEnvironment(c.runtime.tools().Host, c.runtime.machine)
 	env.HostPath = c.hostPath
 	env.Dir = path.Join("/", c.Dir)
-	env.BusyBox = c.image.BusyBox()
-	env.Address, env.User = c.address(), c.User
+	env.BusyBox = c.image.UsesBusyBox()
+	env.Address, env.User = c.podIP(), c.User
 	clear(env.Vars)
-	if c.Variables != nil {
-		for name, value := range c.Variables() { // any order: each variable is set independently
+	if c.Env != nil {
+		for name, value := range c.Env() { // any order: each variable is set independently
 			env.Set(name, value)
 		}
 	}
@@ -157,41 +157,41 @@ func (r *Runtime) tools() Tools {
 
 // logWriter appends a container's output to its log, line by line.
 type logWriter struct {
-	container *Container
-	rest      []byte
+	container   *Container
+	partialLine []byte
 }
 
 func (w *logWriter) Write(b []byte) (int, error) {
-	w.rest = append(w.rest, b...)
+	w.partialLine = append(w.partialLine, b...)
 	for {
-		line, rest, whole := bytes.Cut(w.rest, []byte("\n"))
+		line, rest, whole := bytes.Cut(w.partialLine, []byte("\n"))
 		if !whole {
 			if c := w.container; c.Stdin && len(line) > 0 { // flush partial lines, so that an attached client sees them immediately
 				c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: string(line), Partial: true})
-				w.rest = nil
-				c.tellReaders()
+				w.partialLine = nil
+				c.wakeLogWaiters()
 			}
 			return len(b), nil
 		}
-		w.add(string(line))
-		w.rest = rest
+		w.appendLine(string(line))
+		w.partialLine = rest
 	}
 }
 
-func (w *logWriter) add(line string) {
+func (w *logWriter) appendLine(line string) {
 	c := w.container
 	c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: line})
-	c.tellReaders()
+	c.wakeLogWaiters()
 }
 
-func (w *logWriter) end() {
-	if len(w.rest) > 0 {
-		w.add(string(w.rest))
+func (w *logWriter) flush() {
+	if len(w.partialLine) > 0 {
+		w.appendLine(string(w.partialLine))
 	}
 }
 
 // ExecResult is the output and exit status of a command that ran in a container.
-type Execution struct {
+type ExecResult struct {
 	Stdout, Stderr string
 	Status         int
 }
@@ -212,43 +212,43 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 
 // Exec runs an additional command in the container, on behalf of process p on the same machine. If the command has not
 // exited after timeout, it is killed and ok is false.
-func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, within time.Duration) (e Execution, ok bool) {
+func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, timeout time.Duration) (e ExecResult, ok bool) {
 	var out, errs bytes.Buffer
 	done := sim.NewFuture[int]()
-	process := c.Spawn(argv, program.Streams{Stdin: program.Text(stdin), Stdout: &out, Stderr: &errs})
+	process := c.Spawn(argv, program.Streams{Stdin: program.TextPipe(stdin), Stdout: &out, Stderr: &errs})
 	process.Wait(p.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
-	status, err := done.Await(p, within)
+	status, err := done.Await(p, timeout)
 	if err != nil {
 		process.Signal(hardware.SIGKILL)
 	}
-	return Execution{out.String(), errs.String(), status}, err == nil
+	return ExecResult{out.String(), errs.String(), status}, err == nil
 }
 
 // ExecProbe is like Exec, but for probes. An unsimulated server would create the files that its probes check, so until
 // a probe has really succeeded once, it is assumed to succeed while the server is live.
-func (c *Container) Examine(p *sim.Proc, argv []string, within time.Duration) (e Execution, ok bool) {
-	e, ok = c.Exec(p, argv, "", within)
+func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
+	e, ok = c.Exec(p, argv, "", timeout)
 	switch command := strings.Join(argv, " "); {
-	case !ok || !c.unknownServer() || selfContained(argv):
+	case !ok || !c.isUnknownServer() || isSelfContained(argv):
 	case e.Status == 0:
-		c.proven = append(c.proven, command)
-	case !slices.Contains(c.proven, command) && c.AnswersLiveness(p.Now()):
-		e = Execution{}
+		c.passedProbes = append(c.passedProbes, command)
+	case !slices.Contains(c.passedProbes, command) && c.IsLiveAt(p.Now()):
+		e = ExecResult{}
 	}
 	return e, ok
 }
 
 // isSelfContained reports whether a command's result cannot depend on a server, because it mentions no file and no
 // program that could contact one.
-func selfContained(argv []string) bool {
+func isSelfContained(argv []string) bool {
 	text := strings.Join(argv[1:], " ")
 	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
-	return Foreign(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(Network(), asks)
+	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkTools(), asks)
 }
 
 // isUnknownServer reports whether the container runs a server whose contents ksim does not know.
-func (c *Container) unknownServer() bool {
-	return c.Serves() && !c.Known()
+func (c *Container) isUnknownServer() bool {
+	return c.IsServer() && !c.ContentsKnown()
 }
 
 // chroot runs a command or a shell with the machine's files and programs. No other root directory is supported.
@@ -259,7 +259,7 @@ func (c *Container) chroot(call *program.Call) int {
 		return call.Failf(1, "chroot: missing operand")
 	case !call.Env.IsDir(call.Env.Path(call.Args[1])):
 		return call.Failf(1, "chroot: cannot change root directory to '%s': No such file or directory", call.Args[1])
-	case call.Env.Path(call.Args[1]) != "/" || tools.OfMachine == nil:
+	case call.Env.Path(call.Args[1]) != "/" || tools.FindOnHost == nil:
 		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
 	env, argv := program.NewEnvironment(tools.Host, c.runtime.machine), slices.Clone(call.Args[2:])
@@ -272,11 +272,11 @@ func (c *Container) chroot(call *program.Call) int {
 	if images.InBinDir(argv[0]) {
 		argv[0] = path.Base(argv[0])
 	}
-	if len(argv) == 1 && isShell(argv[0]) && call.Stdin.Terminal() {
-		call.Login = &program.Login{Env: env, Find: tools.OfMachine, Lasts: func() bool { return c.State == Running }}
+	if len(argv) == 1 && isShell(argv[0]) && call.Stdin.IsTerminal() {
+		call.Login = &program.Login{Env: env, Find: tools.FindOnHost, IsAlive: func() bool { return c.State == Running }}
 		return 0
 	}
-	return bash.New(env, tools.OfMachine).Execute(call.Proc, env, argv, call.Streams)
+	return bash.New(env, tools.FindOnHost).Execute(call.Proc, env, argv, call.Streams)
 }
 
 // ps lists the container's main process, those of the containers that share its process namespace, and itself. It
@@ -293,10 +293,10 @@ func (c *Container) ps(call *program.Call) int {
 		pid += 6
 	}
 	for _, other := range slices.Backward(c.pod.containers) {
-		if other.State == Running && (other == c || c.SeesOthers) {
-			show(other, cmp.Or(program.Words(other.command()), program.Words(other.Argv), other.Program()))
+		if other.State == Running && (other == c || c.SharesProcessNamespace) {
+			show(other, cmp.Or(program.JoinArgs(other.simulatedCommand()), program.JoinArgs(other.Argv), other.Program()))
 		}
 	}
-	show(c, program.Words(call.Args))
+	show(c, program.JoinArgs(call.Args))
 	return 0
 }

@@ -12,7 +12,7 @@ import (
 // the node for activeDeadlineSeconds, regardless of its state.
 
 // activeDeadline returns a pod's deadline, counted from the start time in its status. ok is false if it has none.
-func activeUntil(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok bool) {
+func activeDeadline(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok bool) {
 	if pod.Spec.ActiveDeadlineSeconds == nil || status.StartTime == nil {
 		return at, false
 	}
@@ -22,10 +22,10 @@ func activeUntil(pod *corev1.Pod, status *corev1.PodStatus) (at time.Time, ok bo
 
 // failIfPastDeadline marks the status as Failed if the pod has exceeded its active deadline, and reports whether it
 // did. Up to v1.12, the rest of the status is cleared.
-func (c *statusMaker) deadline(s *corev1.PodStatus) bool {
-	if at, ok := activeUntil(c.pod, c.old); ok && !c.kl.machine.Clock().Now().Before(at) {
+func (c *statusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
+	if at, ok := activeDeadline(c.pod, c.old); ok && !c.kl.machine.Clock().Now().Before(at) {
 		const message = "Pod was active on the node longer than the specified deadline"
-		c.kl.record(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: storyFor(c.pod)})
+		c.kl.record(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(c.pod)})
 		if c.kl.options.Release.Minor <= 12 {
 			*s = corev1.PodStatus{}
 		}
@@ -38,17 +38,17 @@ func (c *statusMaker) deadline(s *corev1.PodStatus) bool {
 }
 
 // scheduleDeadlineSync schedules a sync for the sync loop's first tick after the pod's active deadline.
-func (w *podWorker) watchDeadline(pod *corev1.Pod) {
-	at, ok := activeUntil(pod, w.kl.status.get(w.uid))
+func (w *podWorker) scheduleDeadlineSync(pod *corev1.Pod) {
+	at, ok := activeDeadline(pod, w.kl.status.get(w.uid))
 	if !ok {
 		return
 	}
 	kl := w.kl
-	w.deadline.Stop()
+	w.deadlineTimer.Stop()
 	left := max(at.Sub(kl.machine.Clock().Now()), 0)
-	w.deadline = kl.scope.At(nextTick(kl.loop, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
-		if pod := w.wanted(); pod != nil && !w.terminating {
-			kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.known.mirrorOf(pod)})
+	w.deadlineTimer = kl.scope.At(nextTick(kl.loopStart, kl.kernel.Now().Add(left), syncTickerPeriod), "active deadline", func() {
+		if pod := w.desiredPod(); pod != nil && !w.terminating {
+			kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 		}
 	})
 }

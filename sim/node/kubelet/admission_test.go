@@ -31,7 +31,7 @@ func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 		{"windows", func(pod *corev1.Pod) { pod.Spec.OS = &corev1.PodOS{Name: corev1.Windows} }, "PodOSNotSupported",
 			"Pod was rejected: Failed to admit pod as the OS field doesn't match node OS"},
 	}
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	for _, test := range tests {
 		pod := testPod(test.name, "", "")
@@ -44,7 +44,7 @@ func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 		assert.Equal(t, test.reason, got.Reason)
 		assert.Equal(t, test.message, got.Message)
 		assert.Empty(t, got.ContainerStatuses)
-		require.Len(t, b.life(test.name, at), 2)
+		require.Len(t, b.podHistory(test.name, at), 2)
 	}
 	pod := testPod("gpu", "", "")
 	asks("example.com/gpu", "1")(pod)
@@ -54,7 +54,7 @@ func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 }
 
 func TestSecondPodWithTheSameHostPortIsRefused(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	for _, name := range []string{"one", "two"} {
 		pod := testPod(name, "", "")
@@ -67,7 +67,7 @@ func TestSecondPodWithTheSameHostPortIsRefused(t *testing.T) {
 }
 
 func TestNoExecuteTaintIsNotTolerated(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	node := b.node().DeepCopy()
 	node.Spec.Taints = []corev1.Taint{{Key: "k", Effect: corev1.TaintEffectNoExecute},

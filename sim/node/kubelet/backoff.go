@@ -8,12 +8,12 @@ import (
 
 // backoff tracks an exponential backoff for each key (client-go util/flowcontrol/backoff.go, v0.36).
 type backoff struct {
-	initial, max, expires time.Duration
-	entries               map[string]*backoffEntry
+	initial, max, expiry time.Duration
+	entries              map[string]*backoffEntry
 }
 
 type backoffEntry struct {
-	wait    time.Duration
+	delay   time.Duration
 	updated sim.Time
 }
 
@@ -21,9 +21,9 @@ func newBackoff(initial, longest, expires time.Duration) backoff {
 	return backoff{min(initial, longest), longest, expires, map[string]*backoffEntry{}}
 }
 
-func (b *backoff) fresh(key string, event sim.Time) *backoffEntry {
+func (b *backoff) unexpiredEntry(key string, event sim.Time) *backoffEntry {
 	e := b.entries[key]
-	if e == nil || event.Sub(e.updated) > b.expires {
+	if e == nil || event.Sub(e.updated) > b.expiry {
 		return nil
 	}
 	return e
@@ -31,28 +31,28 @@ func (b *backoff) fresh(key string, event sim.Time) *backoffEntry {
 
 // remaining returns how much of the backoff after a failure at time event is left, or 0 if it has expired
 // (IsInBackOffSince).
-func (b *backoff) left(key string, event, now sim.Time) time.Duration {
-	e := b.fresh(key, event)
+func (b *backoff) remaining(key string, event, now sim.Time) time.Duration {
+	e := b.unexpiredEntry(key, event)
 	if e == nil {
 		return 0
 	}
-	return max(0, event.Add(e.wait).Sub(now))
+	return max(0, event.Add(e.delay).Sub(now))
 }
 
 // delay returns the key's current backoff duration.
-func (b *backoff) wait(key string) time.Duration {
+func (b *backoff) delay(key string) time.Duration {
 	if e := b.entries[key]; e != nil {
-		return e.wait
+		return e.delay
 	}
 	return 0
 }
 
 // next doubles the key's backoff, or resets it to the initial value if the entry has expired (Next).
 func (b *backoff) next(key string, event, now sim.Time) {
-	e := b.fresh(key, event)
+	e := b.unexpiredEntry(key, event)
 	if e == nil {
 		b.entries[key] = &backoffEntry{b.initial, now}
 		return
 	}
-	e.wait, e.updated = min(2*e.wait, b.max), now
+	e.delay, e.updated = min(2*e.delay, b.max), now
 }

@@ -18,56 +18,56 @@ import (
 )
 
 // fixture is a test cluster: a minimal API server, and one machine that runs containerd and a kubelet.
-type bench struct {
-	t       testing.TB
-	kernel  *sim.Kernel
-	dc      *hardware.Datacenter
-	server  *testServer
-	api     *hardware.Machine
-	machine *hardware.Machine
-	runtime *containerd.Runtime
-	kubelet *hardware.Process
-	release *api.Release
-	args    []string
+type fixture struct {
+	t          testing.TB
+	kernel     *sim.Kernel
+	dc         *hardware.Datacenter
+	server     *testServer
+	apiMachine *hardware.Machine
+	machine    *hardware.Machine
+	runtime    *containerd.Runtime
+	kubelet    *hardware.Process
+	release    *api.Release
+	args       []string
 }
 
 const testNode = "worker-1"
 
-func newBench(t testing.TB, seed uint64) *bench {
+func newFixture(t testing.TB, seed uint64) *fixture {
 	k := sim.New(seed)
 	t.Cleanup(k.Close)
-	b := &bench{t: t, kernel: k, release: api.ReleaseOf(36)}
+	b := &fixture{t: t, kernel: k, release: api.ReleaseOf(36)}
 	b.dc = hardware.New(k, hardware.NetworkConfig{Latency: 500 * time.Microsecond})
-	b.api = b.dc.AddMachine(hardware.MachineSpec{Name: "cp-1"})
+	b.apiMachine = b.dc.AddMachine(hardware.MachineSpec{Name: "cp-1"})
 	b.machine = b.dc.AddMachine(hardware.MachineSpec{Name: testNode, Zone: "a"})
 	b.server = newTestServer(k)
 	b.args = []string{"--kubeconfig=/etc/kubernetes/kubelet.conf", "--pod-manifest-path=/etc/kubernetes/manifests"}
 	b.runtime = containerd.New(b.machine, containerd.Options{PodCIDR: "10.244.1.0/24"})
 	kubeconfig := controlplane.Kubeconfig("https://cp-1:6443", "system:node:"+testNode)
 	require.NoError(t, b.machine.Disk().WriteFileSync("/etc/kubernetes/kubelet.conf", kubeconfig))
-	b.api.OnBoot(b.startServer)
+	b.apiMachine.OnBoot(b.startServer)
 	b.machine.OnBoot(func() {
 		b.startContainerd()
 		b.startKubelet()
 	})
-	b.api.PowerOn()
+	b.apiMachine.PowerOn()
 	b.machine.PowerOn()
 	return b
 }
 
-func (b *bench) startServer() { b.api.Start("kube-apiserver", b.server.main) }
+func (b *fixture) startServer() { b.apiMachine.Start("kube-apiserver", b.server.main) }
 
-func (b *bench) startContainerd() {
+func (b *fixture) startContainerd() {
 	b.machine.Start("containerd", func(p *hardware.Process) { b.runtime.Main(p, nil) })
 }
 
-func (b *bench) startKubelet() {
+func (b *fixture) startKubelet() {
 	b.kubelet = b.machine.Start("kubelet", func(p *hardware.Process) {
 		Main(p, b.args, Options{Runtime: b.runtime, Release: b.release})
 	})
 }
 
-func (b *bench) run(d time.Duration) {
+func (b *fixture) run(d time.Duration) {
 	b.t.Helper()
 	require.NoError(b.t, b.kernel.RunUntil(b.kernel.Now().Add(d)))
 }
@@ -76,7 +76,7 @@ func secondsOf(n int64) time.Duration { return time.Duration(n) * time.Second }
 
 // testPod returns a pod bound to the test node. It has one container, c, with the given command and behavior
 // annotation.
-func testPod(name, command, behaviour string) *corev1.Pod {
+func testPod(name, command, behavior string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 		Spec: corev1.PodSpec{NodeName: testNode, RestartPolicy: corev1.RestartPolicyAlways,
 			Volumes: []corev1.Volume{{Name: "kube-api-access"}},
@@ -88,26 +88,26 @@ func testPod(name, command, behaviour string) *corev1.Pod {
 	if command != "" {
 		pod.Spec.Containers[0].Command = []string{"sh", "-c", command}
 	}
-	if behaviour != "" {
-		pod.Annotations = map[string]string{containerd.AnnotationPrefix + "c": behaviour}
+	if behavior != "" {
+		pod.Annotations = map[string]string{containerd.AnnotationPrefix + "c": behavior}
 	}
 	return pod
 }
 
-func (b *bench) put(pod *corev1.Pod) *corev1.Pod { return b.server.put(pod, nil).(*corev1.Pod) }
+func (b *fixture) put(pod *corev1.Pod) *corev1.Pod { return b.server.put(pod, nil).(*corev1.Pod) }
 
-func (b *bench) pod(name string) *corev1.Pod {
-	pod, _ := b.server.of(api.Pods)[api.Key{Namespace: "default", Name: name}].(*corev1.Pod)
+func (b *fixture) pod(name string) *corev1.Pod {
+	pod, _ := b.server.objectsOf(api.Pods)[api.Key{Namespace: "default", Name: name}].(*corev1.Pod)
 	return pod
 }
 
-func (b *bench) node() *corev1.Node {
-	node, _ := b.server.of(api.Nodes)[api.Key{Name: testNode}].(*corev1.Node)
+func (b *fixture) node() *corev1.Node {
+	node, _ := b.server.objectsOf(api.Nodes)[api.Key{Name: testNode}].(*corev1.Node)
 	return node
 }
 
 // podHistory returns the state changes of a pod's object since the given time, one line per change.
-func (b *bench) life(name string, since sim.Time) []string {
+func (b *fixture) podHistory(name string, since sim.Time) []string {
 	var lines []string
 	last := ""
 	for _, w := range b.server.writes {
@@ -125,7 +125,7 @@ func (b *bench) life(name string, since sim.Time) []string {
 		if !ok || pod.Name != name {
 			continue
 		}
-		if text := describe(pod); text != last {
+		if text := describePod(pod); text != last {
 			lines = append(lines, fmt.Sprintf("%.2f %s", at, text))
 			last = text
 		}
@@ -133,7 +133,7 @@ func (b *bench) life(name string, since sim.Time) []string {
 	return lines
 }
 
-func describe(pod *corev1.Pod) string {
+func describePod(pod *corev1.Pod) string {
 	var b strings.Builder
 	b.WriteString(string(pod.Status.Phase))
 	for _, c := range pod.Status.Conditions {
@@ -165,7 +165,7 @@ func stateText(s corev1.ContainerState) string {
 }
 
 // leaseWriteTimes returns the times of Lease writes, in seconds after since.
-func (b *bench) leases(since sim.Time) []float64 {
+func (b *fixture) leaseWriteTimes(since sim.Time) []float64 {
 	var list []float64
 	for _, w := range b.server.writes {
 		if w.at >= since && w.request != nil && w.request.Resource == api.Leases {
@@ -176,7 +176,7 @@ func (b *bench) leases(since sim.Time) []float64 {
 }
 
 // eventReasons returns the reasons of the kubelet's trace events about an object.
-func (b *bench) events(object string) []string {
+func (b *fixture) eventReasons(object string) []string {
 	var list []string
 	for _, e := range b.kernel.Trace().Events() {
 		if e.Object == object && e.Component == "kubelet" {

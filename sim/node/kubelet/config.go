@@ -37,48 +37,48 @@ type Options struct {
 
 // config is the kubelet's configuration, merged from its flags and its configuration file.
 type config struct {
-	kubeconfig         string
-	configFile         string
-	nodeName           string
-	nodeIP             string
-	staticPodPath      string
-	clientCAFile       string
-	runtimeEndpoint    string
-	imageEndpoint      string // "" means the same as runtimeEndpoint
-	labels             map[string]string
-	taints             []corev1.Taint
-	registerNode       bool
-	statusUpdate       time.Duration
-	statusReport       time.Duration
-	leaseDuration      time.Duration
-	syncFrequency      time.Duration
-	fileCheck          time.Duration
-	maxPods            int64
-	shutdownGrace      time.Duration
-	shutdownCritical   time.Duration
-	crashLoopMax       time.Duration
-	api                requestLimit
-	events             requestLimit
-	registerTaintTexts []string
-	labelText          string
-	unknown            error // the strict decoding error for unknown fields in the configuration file
-	thresholds         error // the validation error for the eviction thresholds
+	kubeconfig            string
+	configFile            string
+	nodeName              string
+	nodeIP                string
+	staticPodPath         string
+	clientCAFile          string
+	runtimeEndpoint       string
+	imageEndpoint         string // "" means the same as runtimeEndpoint
+	labels                map[string]string
+	taints                []corev1.Taint
+	registerNode          bool
+	statusUpdateFrequency time.Duration
+	statusReportFrequency time.Duration
+	leaseDuration         time.Duration
+	syncFrequency         time.Duration
+	fileCheckFrequency    time.Duration
+	maxPods               int64
+	shutdownGrace         time.Duration
+	shutdownGraceCritical time.Duration
+	crashLoopMax          time.Duration
+	apiLimit              requestLimit
+	eventLimit            requestLimit
+	registerTaintTexts    []string
+	labelText             string
+	strictDecodeErr       error // the strict decoding error for unknown fields in the configuration file
+	thresholdsErr         error // the validation error for the eviction thresholds
 }
 
 // defaultConfig returns the defaults from pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36.
 func defaultConfig(release *api.Release) config {
 	return config{
-		runtimeEndpoint: "unix://" + runtimeSocket,
-		registerNode:    true,
-		statusUpdate:    10 * time.Second,
-		statusReport:    release.NodeStatusReportFrequency,
-		leaseDuration:   40 * time.Second,
-		syncFrequency:   time.Minute,
-		fileCheck:       20 * time.Second,
-		maxPods:         110,
-		crashLoopMax:    5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
-		api:             defaultLimit(release.Minor),
-		events:          defaultLimit(release.Minor),
+		runtimeEndpoint:       "unix://" + runtimeSocket,
+		registerNode:          true,
+		statusUpdateFrequency: 10 * time.Second,
+		statusReportFrequency: release.NodeStatusReportFrequency,
+		leaseDuration:         40 * time.Second,
+		syncFrequency:         time.Minute,
+		fileCheckFrequency:    20 * time.Second,
+		maxPods:               110,
+		crashLoopMax:          5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
+		apiLimit:              defaultLimit(release.Minor),
+		eventLimit:            defaultLimit(release.Minor),
 	}
 }
 
@@ -96,14 +96,14 @@ func (c *config) flags(minor int) *controlplane.Flags {
 	f.StringVar(&c.labelText, "node-labels", c.labelText, "")
 	f.StringSliceVar(&c.registerTaintTexts, "register-with-taints", nil, "")
 	f.BoolVar(&c.registerNode, "register-node", c.registerNode, "")
-	f.DurationVar(&c.statusUpdate, "node-status-update-frequency", c.statusUpdate, "")
+	f.DurationVar(&c.statusUpdateFrequency, "node-status-update-frequency", c.statusUpdateFrequency, "")
 	f.DurationVar(&c.syncFrequency, "sync-frequency", c.syncFrequency, "")
-	f.DurationVar(&c.fileCheck, "file-check-frequency", c.fileCheck, "")
+	f.DurationVar(&c.fileCheckFrequency, "file-check-frequency", c.fileCheckFrequency, "")
 	f.Int64Var(&c.maxPods, "max-pods", c.maxPods, "")
-	f.Int32Var(&c.api.qps, "kube-api-qps", c.api.qps, "")
-	f.Int32Var(&c.api.burst, "kube-api-burst", c.api.burst, "")
-	f.Int32Var(&c.events.qps, "event-qps", c.events.qps, "")
-	f.Int32Var(&c.events.burst, "event-burst", c.events.burst, "")
+	f.Int32Var(&c.apiLimit.qps, "kube-api-qps", c.apiLimit.qps, "")
+	f.Int32Var(&c.apiLimit.burst, "kube-api-burst", c.apiLimit.burst, "")
+	f.Int32Var(&c.eventLimit.qps, "event-qps", c.eventLimit.qps, "")
+	f.Int32Var(&c.eventLimit.burst, "event-burst", c.eventLimit.burst, "")
 	f.Accept("address", "anonymous-auth", "authentication-token-webhook", "authorization-mode", "bootstrap-kubeconfig",
 		"cert-dir", "cgroup-driver", "cgroup-root", "cgroups-per-qos", "cloud-provider", "cluster-dns",
 		"cluster-domain", "cpu-manager-policy", "enforce-node-allocatable",
@@ -134,7 +134,7 @@ func FlagSet(minor int) *controlplane.Flags {
 // flags and file, so these are parsed only once.
 type configMemo struct{}
 
-type readConfig struct {
+type cachedConfig struct {
 	minor      int    // the release's minor version; compared by value because each machine has its own copy of the release
 	file, text string // the path and content of the configuration file
 	config     config
@@ -143,21 +143,21 @@ type readConfig struct {
 // configOf returns the configuration of a kubelet that is started with the given arguments.
 func configOf(p *hardware.Process, argv []string, release *api.Release) (config, error) {
 	key := strings.Join(argv, "\x00")
-	known := p.Kernel().Memo(configMemo{}, func() any { return map[string]*readConfig{} }).(map[string]*readConfig)
-	if have := known[key]; have != nil && have.minor == release.Minor && have.current(p) {
-		return have.config.on(p), nil
+	known := p.Kernel().Memo(configMemo{}, func() any { return map[string]*cachedConfig{} }).(map[string]*cachedConfig)
+	if have := known[key]; have != nil && have.minor == release.Minor && have.matchesDisk(p) {
+		return have.config.withMachineDefaults(p), nil
 	}
 	c := defaultConfig(release)
 	if err := c.load(p, argv, release.Minor); err != nil {
 		return c, err
 	}
 	text, _ := p.Machine().Disk().ReadFile(c.configFile) // cannot fail: load has just read the file
-	known[key] = &readConfig{release.Minor, c.configFile, string(text), c}
-	return c.on(p), nil
+	known[key] = &cachedConfig{release.Minor, c.configFile, string(text), c}
+	return c.withMachineDefaults(p), nil
 }
 
 // matchesDisk reports whether the process's machine has the same configuration file as the cached one.
-func (r *readConfig) current(p *hardware.Process) bool {
+func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
 	if r.file == "" {
 		return true
 	}
@@ -166,7 +166,7 @@ func (r *readConfig) current(p *hardware.Process) bool {
 }
 
 // withMachineDefaults fills in the defaults that depend on the machine, such as the node name.
-func (c config) on(p *hardware.Process) config {
+func (c config) withMachineDefaults(p *hardware.Process) config {
 	if c.nodeName == "" {
 		c.nodeName = p.Machine().Name
 	}
@@ -209,11 +209,11 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	if c.thresholds != nil {
-		return fmt.Errorf("failed to run Kubelet: %w", c.thresholds)
+	if c.thresholdsErr != nil {
+		return fmt.Errorf("failed to run Kubelet: %w", c.thresholdsErr)
 	}
 	if minor < 14 { // without Leases, every status update is posted as the heartbeat
-		c.statusReport = c.statusUpdate
+		c.statusReportFrequency = c.statusUpdateFrequency
 	}
 	c.labels = map[string]string{}
 	for _, pair := range strings.Split(c.labelText, ",") {
@@ -285,23 +285,23 @@ func (c *config) readFile(p *hardware.Process) error {
 	if file.RegisterNode != nil {
 		c.registerNode = *file.RegisterNode
 	}
-	c.api.read(file.KubeAPIQPS, file.KubeAPIBurst)
-	c.events.read(file.EventRecordQPS, file.EventBurst)
+	c.apiLimit.applyConfig(file.KubeAPIQPS, file.KubeAPIBurst)
+	c.eventLimit.applyConfig(file.EventRecordQPS, file.EventBurst)
 	if file.NodeLeaseDurationSeconds > 0 {
 		c.leaseDuration = time.Duration(file.NodeLeaseDurationSeconds) * time.Second
 	}
 	if longest := file.CrashLoopBackOff.MaxContainerRestartPeriod; longest != nil {
 		override(&c.crashLoopMax, *longest)
 	}
-	if override(&c.statusUpdate, file.NodeStatusUpdateFrequency) {
-		c.statusReport = c.statusUpdate // if only the update frequency is set, it is also the report frequency
+	if override(&c.statusUpdateFrequency, file.NodeStatusUpdateFrequency) {
+		c.statusReportFrequency = c.statusUpdateFrequency // if only the update frequency is set, it is also the report frequency
 	}
-	override(&c.statusReport, file.NodeStatusReportFrequency)
+	override(&c.statusReportFrequency, file.NodeStatusReportFrequency)
 	override(&c.syncFrequency, file.SyncFrequency)
-	override(&c.fileCheck, file.FileCheckFrequency)
+	override(&c.fileCheckFrequency, file.FileCheckFrequency)
 	override(&c.shutdownGrace, file.ShutdownGracePeriod)
-	override(&c.shutdownCritical, file.ShutdownGracePeriodCriticalPods)
-	c.thresholds = configfile.CheckThresholds(file)
+	override(&c.shutdownGraceCritical, file.ShutdownGracePeriodCriticalPods)
+	c.thresholdsErr = configfile.CheckThresholds(file)
 	return nil
 }
 
@@ -323,7 +323,7 @@ func (c *config) decodeFile(p *hardware.Process) (*v1beta1.KubeletConfiguration,
 		return nil, fmt.Errorf("kubelet config file %q was empty", c.configFile)
 	}
 	file := &v1beta1.KubeletConfiguration{}
-	if c.unknown, err = configfile.Decode(text, file); err != nil {
+	if c.strictDecodeErr, err = configfile.Decode(text, file); err != nil {
 		return nil, fmt.Errorf("failed to decode: %w", err)
 	}
 	return file, nil

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func TestKubeletEndsWithAConfigurationFileThatItCannotRead(t *testing.T) {
+func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 	const head = "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
 	for text, want := range map[string]string{ // any order: each test case is independent
 		packages.KubeletConfig: "",
@@ -36,7 +36,7 @@ func TestKubeletEndsWithAConfigurationFileThatItCannotRead(t *testing.T) {
 			"KubeletConfiguration.maxPods of type int32",
 		"": `kubelet config file "/config" was empty`,
 	} {
-		p := configured(t, text)
+		p := processWithConfig(t, text)
 		_, err := configOf(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
@@ -47,19 +47,19 @@ func TestKubeletEndsWithAConfigurationFileThatItCannotRead(t *testing.T) {
 	}
 }
 
-func TestKubeletReadsOnWithoutFieldsThatItDoesNotKnow(t *testing.T) {
-	c, err := configOf(configured(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
+func TestKubeletToleratesUnknownConfigFields(t *testing.T) {
+	c, err := configOf(processWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
-	assert.EqualError(t, c.unknown, `strict decoding error: unknown field "maxPod"`)
+	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "maxPod"`)
 	assert.Equal(t, int64(8), c.maxPods)
-	c, err = configOf(configured(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
+	c, err = configOf(processWithConfig(t, packages.KubeletConfig+"memorySwap: {swap: no}\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
 	require.NoError(t, err)
-	assert.EqualError(t, c.unknown, `strict decoding error: unknown field "memorySwap.swap"`)
+	assert.EqualError(t, c.strictDecodeErr, `strict decoding error: unknown field "memorySwap.swap"`)
 }
 
-func TestKubeletEndsWithThresholdsThatItCannotRead(t *testing.T) {
+func TestKubeletExitsOnInvalidEvictionThresholds(t *testing.T) {
 	for text, want := range map[string]string{ // any order: each test case is independent
 		"evictionHard: {memory.available: 100Mi, nodefs.available: 10%}": "",
 		"evictionHard: {memory.available: 5zz}":                          resource.ErrFormatWrong.Error(),
@@ -70,7 +70,7 @@ func TestKubeletEndsWithThresholdsThatItCannotRead(t *testing.T) {
 		"evictionSoft: {memory.available: 5Mi}": "failed to create kubelet: grace period must be specified for the soft " +
 			"eviction threshold memory.available",
 	} {
-		_, err := configOf(configured(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
+		_, err := configOf(processWithConfig(t, packages.KubeletConfig+text+"\n"), []string{"--config=/config"}, api.ReleaseOf(36))
 		if want == "" {
 			assert.NoError(t, err, text)
 			continue
@@ -81,7 +81,7 @@ func TestKubeletEndsWithThresholdsThatItCannotRead(t *testing.T) {
 
 // The kubelet dials the endpoint from its flag or configuration file. A bare path is accepted, and /var/run equals
 // /run.
-func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
+func TestKubeletExitsOnWrongRuntimeEndpoint(t *testing.T) {
 	const nobody = "validate service connection: validate CRI v1 runtime API for endpoint %q: rpc error: code = " +
 		`Unavailable desc = connection error: desc = "transport: Error while dialing: dial unix %s: connect: ` +
 		"no such file or directory\""
@@ -94,7 +94,7 @@ func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
 			"/containerd/containerd.sock"),
 		"http:///run/containerd/containerd.sock": `protocol "http" not supported`,
 	} {
-		p := configured(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
+		p := processWithConfig(t, packages.KubeletConfig+"containerRuntimeEndpoint: "+strconv.Quote(endpoint)+"\n")
 		c, err := configOf(p, []string{"--config=/config"}, api.ReleaseOf(36))
 		require.NoError(t, err)
 		err = c.checkEndpoints()
@@ -104,19 +104,19 @@ func TestKubeletEndsWhereNoRuntimeListens(t *testing.T) {
 		}
 		assert.EqualError(t, err, want)
 	}
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.args = append(b.args, "--container-runtime-endpoint=unix:///run/nope.sock")
 	b.startKubelet()
 	b.run(time.Second)
 	assert.False(t, b.kubelet.Alive())
-	words := b.machine.LastWords("kubelet")
+	words := b.machine.ExitErrors("kubelet")
 	require.NotEmpty(t, words)
 	assert.Equal(t, "failed to run Kubelet: "+fmt.Sprintf(nobody, "unix:///run/nope.sock", "/run/nope.sock"),
 		words[len(words)-1].Line.String())
 }
 
 // processWithConfig returns a process on a machine whose /config file contains text.
-func configured(t *testing.T, text string) *hardware.Process {
+func processWithConfig(t *testing.T, text string) *hardware.Process {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "a"})

@@ -23,7 +23,7 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	status containerd.PodStatus) (done int, err error) {
 	a := kl.computeActions(pod, &status)
 	a.exited = exitedRuns(&status)
-	if a.create && a.changed {
+	if a.createSandbox && a.sandboxChanged {
 		kl.record(pod, corev1.EventTypeNormal, "SandboxChanged", "Pod sandbox changed, it will be killed and re-created.",
 			sim.Event{Level: sim.Detail})
 	}
@@ -35,8 +35,8 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 			done++
 		}
 	}
-	for i := 0; i < len(a.kill) && !a.killPod; i++ { // containers are killed sequentially
-		if err := kl.killContainer(p, pod, &a.kill[i], nil, nil); err != nil {
+	for i := 0; i < len(a.containersToKill) && !a.killPod; i++ { // containers are killed sequentially
+		if err := kl.killContainer(p, pod, &a.containersToKill[i], nil, nil); err != nil {
 			return done, err
 		}
 		done++
@@ -45,7 +45,7 @@ func (kl *Kubelet) syncContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	if err != nil || sandbox == nil {
 		return done, err
 	}
-	if a.create {
+	if a.createSandbox {
 		done++
 	}
 	started, err := kl.startAll(p, w, pod, sandbox, &a)
@@ -70,7 +70,7 @@ func exitedRuns(status *containerd.PodStatus) map[string]*containerd.Container {
 // sandboxFor creates the pod's sandbox or returns the existing one. It returns nil if the pod should have no sandbox.
 func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 	before []*containerd.Sandbox) (*containerd.Sandbox, error) {
-	if !a.create {
+	if !a.createSandbox {
 		if len(before) > 0 && before[0].Ready {
 			return before[0], nil
 		}
@@ -82,7 +82,7 @@ func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 			sim.Event{Level: sim.Detail})
 		return nil, fmt.Errorf("failed to %q for %q with CreatePodSandboxError: %w", "CreatePodSandbox", pod.Name, err)
 	}
-	kl.status.readyToStart(pod)
+	kl.status.setReadyToStart(pod)
 	kl.dropOldSandboxes(p, before)
 	return sandbox, nil
 }
@@ -92,7 +92,7 @@ func (kl *Kubelet) sandboxFor(p *sim.Proc, pod *corev1.Pod, a *podActions,
 func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox *containerd.Sandbox,
 	a *podActions) (done int, failed error) {
 	begin := func(spec *corev1.Container) bool {
-		err := kl.startContainer(p, w, &start{pod, spec, sandbox, a.exited[spec.Name]})
+		err := kl.startContainer(p, w, &startSpec{pod, spec, sandbox, a.exited[spec.Name]})
 		if err != nil {
 			failed = firstExpiry(failed, err)
 			return false
@@ -100,26 +100,26 @@ func (kl *Kubelet) startAll(p *sim.Proc, w *podWorker, pod *corev1.Pod, sandbox 
 		done++
 		return true
 	}
-	for i := 0; i < len(a.debug) && !a.killPod; i++ {
-		begin(a.debug[i])
+	for i := 0; i < len(a.ephemeralToStart) && !a.killPod; i++ {
+		begin(a.ephemeralToStart[i])
 	}
-	for _, spec := range a.init {
+	for _, spec := range a.initToStart {
 		if !begin(spec) && !isSidecar(spec) {
 			return done, failed
 		}
 	}
-	for _, spec := range a.start {
+	for _, spec := range a.containersToStart {
 		begin(spec)
 	}
 	return done, failed
 }
 
 // startSpec holds what is needed to start one container.
-type start struct {
-	pod     *corev1.Pod
-	spec    *corev1.Container
-	sandbox *containerd.Sandbox
-	exited  *containerd.Container // the container's last exited run; nil if there is none
+type startSpec struct {
+	pod        *corev1.Pod
+	spec       *corev1.Container
+	sandbox    *containerd.Sandbox
+	lastExited *containerd.Container // the container's last exited run; nil if there is none
 }
 
 // firstExpiry returns whichever error's backoff expires first (kubecontainer.MinBackoffExpiration).
@@ -151,69 +151,69 @@ func (kl *Kubelet) dropOldSandboxes(p *sim.Proc, before []*containerd.Sandbox) {
 
 // startContainer starts one container. If that fails, for example because of a backoff or an image pull error, the
 // failure becomes the container's waiting reason.
-func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *start) error {
+func (kl *Kubelet) startContainer(p *sim.Proc, w *podWorker, o *startSpec) error {
 	code, err := kl.tryStart(p, w, o)
 	if err == nil {
-		delete(w.reasons, o.spec.Name)
+		delete(w.waitingReasons, o.spec.Name)
 		return nil
 	}
-	if w.reasons == nil {
-		w.reasons = map[string]reason{}
+	if w.waitingReasons == nil {
+		w.waitingReasons = map[string]waitingReason{}
 	}
-	w.reasons[o.spec.Name] = reason{code, err.Error()}
+	w.waitingReasons[o.spec.Name] = waitingReason{code, err.Error()}
 	return err
 }
 
 // recordStartFailure records an Event for a container that could not be created or started.
-func (kl *Kubelet) cannotStart(in of, err error) {
-	kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: storyFor(in.pod),
+func (kl *Kubelet) recordStartFailure(in containerRef, err error) {
+	kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: "+err.Error(), sim.Event{Level: traceLevelFor(in.pod),
 		Message: "container " + in.container + " cannot start: " + err.Error()})
 }
 
-func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *start) (code string, err error) {
+func (kl *Kubelet) tryStart(p *sim.Proc, w *podWorker, o *startSpec) (code string, err error) {
 	pod, spec := o.pod, o.spec
 	status, err := kl.runtime.Status(w.uid)
 	if err != nil {
 		return "RunContainerError", err
 	}
-	last := latest(&status, spec.Name)
-	in := of{pod, spec.Name}
-	if err := kl.crashBackoff(pod, spec, o.exited); err != nil {
+	last := latestRun(&status, spec.Name)
+	in := containerRef{pod, spec.Name}
+	if err := kl.crashBackoff(pod, spec, o.lastExited); err != nil {
 		return "CrashLoopBackOff", err
 	}
-	behaviour, err := kl.runtime.Behaviour(pod, spec)
+	behavior, err := kl.runtime.Behavior(pod, spec)
 	if err != nil {
 		return "CreateContainerConfigError", err
 	}
-	if code, err := kl.ensureImage(p, pod, spec, behaviour); err != nil {
+	if code, err := kl.ensureImage(p, pod, spec, behavior); err != nil {
 		return code, err
 	}
-	if err := kl.environment(p, pod, spec); err != nil {
-		kl.cannotStart(in, err)
+	if err := kl.checkEnvSources(p, pod, spec); err != nil {
+		kl.recordStartFailure(in, err)
 		return "CreateContainerConfigError", err
 	}
 	attempt := 0
 	if last != nil {
 		attempt = last.Attempt + 1
 	}
-	c, err := kl.runtime.CreateContainer(p, kl.configOf(o, attempt, behaviour))
+	c, err := kl.runtime.CreateContainer(p, kl.configOf(o, attempt, behavior))
 	if err != nil {
-		kl.cannotStart(in, err)
+		kl.recordStartFailure(in, err)
 		return "CreateContainerError", err
 	}
-	kl.recordIn(in, corev1.EventTypeNormal, "Created", kl.lifeMessage("created", spec.Name), sim.Event{Level: sim.Detail})
+	kl.recordForContainer(in, corev1.EventTypeNormal, "Created", kl.lifecycleMessage("created", spec.Name), sim.Event{Level: sim.Detail})
 	if err := kl.runtime.StartContainer(p, c); err != nil {
-		kl.cannotStart(in, err)
+		kl.recordStartFailure(in, err)
 		kl.dropOldRuns(p, w.uid, spec.Name)
 		return "RunContainerError", err
 	}
-	kl.tellStarted(pod, spec, c)
+	kl.recordStarted(pod, spec, c)
 	kl.dropOldRuns(p, w.uid, spec.Name)
 	return "PostStartHookError", kl.postStart(p, pod, spec, c)
 }
 
 // configOf builds the runtime configuration for a container (generateContainerConfig).
-func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviour) containerd.Config {
+func (kl *Kubelet) configOf(o *startSpec, attempt int, behavior containerd.Behavior) containerd.Config {
 	pod := o.pod
 	spec := o.spec
 	sandbox := o.sandbox
@@ -221,14 +221,14 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 	variables := worker.environ(o)
 	config := containerd.Config{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
 		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: argvOf(spec, variables), ArgsOnly: len(spec.Command) == 0,
-		Dir: spec.WorkingDir, Variables: variables, Behaviour: behaviour,
+		Dir: spec.WorkingDir, Env: variables, Behavior: behavior,
 		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
-		Ends: containerd.Awaited(pod, spec.Name), Account: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
+		RunsToCompletion: containerd.RunsToCompletion(pod, spec.Name), ServiceAccount: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
 		Hash: kl.containerHash(spec), Mounts: kl.mountsOf(pod, spec), Limits: spec.Resources.Limits,
 		MessageFile:    spec.TerminationMessagePath,
 		MessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
-		User:           userOf(pod, spec), SeesOthers: seesOthers(pod, spec.Name),
-		Furnish: func(hostPath func(string) string) { kl.furnish(worker.pod, sandbox, hostPath) }}
+		User:           userOf(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
+		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
 	for i := range spec.Ports {
 		switch port := &spec.Ports[i]; port.Protocol {
 		case corev1.ProtocolTCP, "":
@@ -239,25 +239,25 @@ func (kl *Kubelet) configOf(o *start, attempt int, behaviour containerd.Behaviou
 	}
 	for _, probe := range [...]*corev1.Probe{spec.LivenessProbe, spec.ReadinessProbe, spec.StartupProbe} {
 		if port := probePort(probe, spec); port != 0 {
-			config.Probed = append(config.Probed, port)
+			config.ProbedPorts = append(config.ProbedPorts, port)
 		}
 	}
 	return config
 }
 
 // recordStarted records the Started Event. Only restarts are shown in the timeline.
-func (kl *Kubelet) tellStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
+func (kl *Kubelet) recordStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) {
 	trace := sim.Event{Level: sim.Detail, Related: "node/" + kl.config.nodeName}
 	trace.Message = "container " + spec.Name + " started"
 	if c.Attempt > 0 {
-		trace.Level = storyFor(pod)
+		trace.Level = traceLevelFor(pod)
 		trace.Message = fmt.Sprintf("container %s started again, restart %d", spec.Name, c.Attempt)
 	}
-	kl.recordIn(of{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.lifeMessage("started", spec.Name), trace)
+	kl.recordForContainer(containerRef{pod, spec.Name}, corev1.EventTypeNormal, "Started", kl.lifecycleMessage("started", spec.Name), trace)
 }
 
 // lifecycleMessage returns the message of a Created or Started Event, as worded in the kubelet's release.
-func (kl *Kubelet) lifeMessage(what, name string) string {
+func (kl *Kubelet) lifecycleMessage(what, name string) string {
 	switch minor := kl.options.Release.Minor; {
 	case minor >= 35:
 		return "Container " + what
@@ -293,9 +293,9 @@ func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *c
 		return nil
 	}
 	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now() // the key includes the image, so changing the image resets the backoff
-	if kl.crashes.left(key, last.Finished, now) > 0 {
-		wait := kl.crashes.wait(key)
-		kl.recordIn(of{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
+	if kl.restartBackoff.remaining(key, last.Finished, now) > 0 {
+		wait := kl.restartBackoff.delay(key)
+		kl.recordForContainer(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
 			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)),
 			sim.Event{Level: sim.Detail, Message: fmt.Sprintf("waits %s since the exit before it starts container %s again",
 				wait, spec.Name)})
@@ -303,18 +303,18 @@ func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *c
 			message: fmt.Sprintf("back-off %s restarting failed container=%s pod=%s",
 				wait, spec.Name, formatPod(pod))}
 	}
-	kl.crashes.next(key, last.Finished, now)
+	kl.restartBackoff.next(key, last.Finished, now)
 	return nil
 }
 
 // checkImageName returns an error if image is not a valid image reference (pkg/util/parsers).
 func (kl *Kubelet) checkImageName(image string) error {
-	if image != "" && image == kl.validImage {
+	if image != "" && image == kl.lastValidImage {
 		return nil
 	}
 	_, err := imageref.ParseNormalizedNamed(image)
 	if err == nil {
-		kl.validImage = image
+		kl.lastValidImage = image
 	}
 	return err
 }
@@ -322,12 +322,12 @@ func (kl *Kubelet) checkImageName(image string) error {
 // ensureImage pulls the container's image if its pull policy requires that (pkg/kubelet/images/image_manager.go
 // EnsureImageExists).
 func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container,
-	b containerd.Behaviour) (string, error) {
-	in := of{pod, spec.Name}
+	b containerd.Behavior) (string, error) {
+	in := containerRef{pod, spec.Name}
 	if err := kl.checkImageName(spec.Image); err != nil {
 		err = fmt.Errorf("Failed to apply default image tag %q: couldn't parse image name %[1]q: %w", spec.Image, err)
-		kl.recordIn(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: storyFor(pod)})
-		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeWarning, "InspectFailed", err.Error(), sim.Event{Level: traceLevelFor(pod)})
+		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: InvalidImageName", sim.Event{Level: sim.Detail})
 		return "InvalidImageName", err
 	}
 	present := kl.runtime.HasImage(spec.Image, b)
@@ -337,38 +337,38 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 			access = " and can be accessed by the pod"
 		}
 		message := "Container image " + strconv.Quote(spec.Image) + " already present on machine" + access
-		kl.recordIn(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeNormal, "Pulled", message, sim.Event{Level: sim.Detail})
 		return "", nil
 	}
 	if spec.ImagePullPolicy == corev1.PullNever {
 		message := fmt.Sprintf("Container image %q is not present with pull policy of Never", spec.Image)
-		kl.recordIn(in, corev1.EventTypeWarning, "ErrImageNeverPull", message, sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeWarning, "ErrImageNeverPull", message, sim.Event{Level: sim.Detail})
 		return "ErrImageNeverPull", errors.New(message)
 	}
 	key := spec.Image + "/" + string(pod.UID)
-	entry := kl.pulls.entries[key]
-	if entry != nil && kl.kernel.Now().Sub(entry.updated) < entry.wait {
+	entry := kl.pullBackoff.entries[key]
+	if entry != nil && kl.kernel.Now().Sub(entry.updated) < entry.delay {
 		message := fmt.Sprintf("Back-off pulling image %q", spec.Image)
-		kl.recordIn(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.Detail})
-		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeNormal, "BackOff", message, sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: ImagePullBackOff", sim.Event{Level: sim.Detail})
 		return "ImagePullBackOff", fmt.Errorf("%s: ErrImagePull: %w", message, containerd.ErrPull(spec.Image))
 	}
 	quoted := strconv.Quote(spec.Image)
-	kl.recordIn(in, corev1.EventTypeNormal, "Pulling", "Pulling image "+quoted,
+	kl.recordForContainer(in, corev1.EventTypeNormal, "Pulling", "Pulling image "+quoted,
 		sim.Event{Level: sim.Detail})
 	took, err := kl.runtime.PullImage(p, spec.Image, b)
 	if err != nil {
-		kl.pulls.next(key, kl.kernel.Now(), kl.kernel.Now())
-		trace := sim.Event{Level: storyFor(pod)}
+		kl.pullBackoff.next(key, kl.kernel.Now(), kl.kernel.Now())
+		trace := sim.Event{Level: traceLevelFor(pod)}
 		if p.Canceled() { // the pull was canceled because the pod is terminating
 			trace.Level = sim.Detail
 		}
-		kl.recordIn(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)
-		kl.recordIn(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.Detail})
+		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", fmt.Sprintf("Failed to pull image %q: %v", spec.Image, err), trace)
+		kl.recordForContainer(in, corev1.EventTypeWarning, "Failed", "Error: ErrImagePull", sim.Event{Level: sim.Detail})
 		return "ErrImagePull", err
 	}
 	span := took.Round(time.Millisecond).String()
-	kl.recordIn(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
+	kl.recordForContainer(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
 		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.Detail})
 	return "", nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // testContainer returns a function that builds a container for a test pod, and adds its behavior annotation to the pod.
-func step(name, command, behaviour string, policy corev1.ContainerRestartPolicy) func(*corev1.Pod) corev1.Container {
+func testContainer(name, command, behavior string, policy corev1.ContainerRestartPolicy) func(*corev1.Pod) corev1.Container {
 	return func(pod *corev1.Pod) corev1.Container {
 		c := corev1.Container{Name: name, Image: "registry.local/app:1", ImagePullPolicy: corev1.PullIfNotPresent}
 		if command != "" {
@@ -22,11 +22,11 @@ func step(name, command, behaviour string, policy corev1.ContainerRestartPolicy)
 		if policy != "" {
 			c.RestartPolicy = &policy
 		}
-		if behaviour != "" {
+		if behavior != "" {
 			if pod.Annotations == nil {
 				pod.Annotations = map[string]string{}
 			}
-			pod.Annotations[containerd.AnnotationPrefix+name] = behaviour
+			pod.Annotations[containerd.AnnotationPrefix+name] = behavior
 		}
 		return c
 	}
@@ -40,7 +40,7 @@ func withInit(pod *corev1.Pod, steps ...func(*corev1.Pod) corev1.Container) *cor
 }
 
 // containerTimes returns the start and exit times of a pod's containers by name, in seconds after since.
-func (b *bench) happened(pod string, since sim.Time) (starts, ends map[string][]float64) {
+func (b *fixture) containerTimes(pod string, since sim.Time) (starts, ends map[string][]float64) {
 	starts, ends = map[string][]float64{}, map[string][]float64{}
 	for _, c := range b.runtime.All() {
 		if c.Pod != pod {
@@ -54,32 +54,32 @@ func (b *bench) happened(pod string, since sim.Time) (starts, ends map[string][]
 	return starts, ends
 }
 
-const always = corev1.ContainerRestartPolicyAlways
+const restartAlways = corev1.ContainerRestartPolicyAlways
 
 func TestInitContainersAndSidecarsStartInOrder(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
-	pod := withInit(testPod("order", "", ""), step("first", "sleep 2", "", ""), step("log", "", "ready=5s", always),
-		step("second", "sleep 3", "", ""))
+	pod := withInit(testPod("order", "", ""), testContainer("first", "sleep 2", "", ""), testContainer("log", "", "ready=5s", restartAlways),
+		testContainer("second", "sleep 3", "", ""))
 	pod.Spec.InitContainers[1].StartupProbe = httpProbe(1, 30)
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(6 * time.Second)
 	assert.Equal(t, corev1.PodPending, b.pod("order").Status.Phase)
 	b.run(14 * time.Second)
-	starts, _ := b.happened("order", at)
+	starts, _ := b.containerTimes("order", at)
 	assert.InDelta(t, starts["first"][0]+2.5, starts["log"][0], 0.6)
 	assert.InDelta(t, starts["log"][0]+6, starts["second"][0], 1.1, "after the sidecar's startup probe")
 	assert.InDelta(t, starts["second"][0]+3.5, starts["c"][0], 0.6)
-	assert.Contains(t, b.life("order", at)[len(b.life("order", at))-1], "Running")
+	assert.Contains(t, b.podHistory("order", at)[len(b.podHistory("order", at))-1], "Running")
 }
 
 // When the pod is deleted, the sidecars stop after the main containers, one at a time in reverse order.
-func TestSidecarsEndLast(t *testing.T) {
-	b := newBench(t, 1)
+func TestSidecarsStopLast(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
-	b.put(withInit(testPod("end", "", "stops=5s"), step("one", "", "stops=1s", always),
-		step("two", "", "stops=1s", always)))
+	b.put(withInit(testPod("end", "", "stops=5s"), testContainer("one", "", "stops=1s", restartAlways),
+		testContainer("two", "", "stops=1s", restartAlways)))
 	b.run(10 * time.Second)
 	at := b.kernel.Now()
 	b.server.delete(b.pod("end"), nil, nil)
@@ -93,22 +93,22 @@ func TestSidecarsEndLast(t *testing.T) {
 
 // When a pod's main containers finish, its sidecars are stopped, and the pod is Succeeded once they have exited.
 func TestSidecarsDoNotKeepAPodAlive(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
-	pod := withInit(testPod("job", "sleep 10", ""), step("log", "", "stops=4s", always))
+	pod := withInit(testPod("job", "sleep 10", ""), testContainer("log", "", "stops=4s", restartAlways))
 	pod.Spec.RestartPolicy = corev1.RestartPolicyNever
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(13 * time.Second)
 	assert.Equal(t, corev1.PodRunning, b.pod("job").Status.Phase)
 	b.run(7 * time.Second)
-	assert.Equal(t, corev1.PodSucceeded, b.pod("job").Status.Phase, b.life("job", at))
+	assert.Equal(t, corev1.PodSucceeded, b.pod("job").Status.Phase, b.podHistory("job", at))
 }
 
 func TestSidecarThatFailsItsLivenessProbeRestartsAlone(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
-	pod := withInit(testPod("live", "", ""), step("log", "", "healthy=20s", always))
+	pod := withInit(testPod("live", "", ""), testContainer("log", "", "healthy=20s", restartAlways))
 	pod.Spec.InitContainers[0].LivenessProbe = httpProbe(5, 2)
 	b.put(pod)
 	b.run(40 * time.Second)
@@ -119,11 +119,11 @@ func TestSidecarThatFailsItsLivenessProbeRestartsAlone(t *testing.T) {
 }
 
 // A failed init container is restarted with the crash loop backoff, or fails the pod if the restart policy is Never.
-func TestFailedInitContainers(t *testing.T) {
-	b := newBench(t, 1)
+func TestFailedInitContainerRestartsOrFailsPod(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
-	b.put(withInit(testPod("again", "", ""), step("init", "exit 1", "", "")))
-	never := withInit(testPod("never", "", ""), step("init", "exit 1", "", ""))
+	b.put(withInit(testPod("again", "", ""), testContainer("init", "exit 1", "", "")))
+	never := withInit(testPod("never", "", ""), testContainer("init", "exit 1", "", ""))
 	never.Spec.RestartPolicy = corev1.RestartPolicyNever
 	b.put(never)
 	b.run(8 * time.Second)
@@ -136,7 +136,7 @@ func TestFailedInitContainers(t *testing.T) {
 
 // From v1.35 on, containers can have their own restart policy and exit code rules.
 func TestContainersRestartByTheirOwnRules(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	never := corev1.ContainerRestartPolicyNever
 	for name, code := range map[string]string{"retry": "42", "stay": "1"} {
@@ -156,26 +156,26 @@ func TestContainersRestartByTheirOwnRules(t *testing.T) {
 }
 
 func TestPodFailsAtItsActiveDeadline(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	pod, deadline := testPod("late", "", "stops=3s"), int64(20)
 	pod.Spec.ActiveDeadlineSeconds = &deadline
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(22 * time.Second)
-	_, ends := b.happened("late", at)
+	_, ends := b.containerTimes("late", at)
 	assert.Empty(t, ends)
 	assert.Equal(t, corev1.PodRunning, b.pod("late").Status.Phase, "its containers still end")
 	b.run(5 * time.Second)
-	_, ends = b.happened("late", at)
+	_, ends = b.containerTimes("late", at)
 	assert.InDelta(t, 23.5, ends["c"][0], 1)
-	assert.Equal(t, corev1.PodFailed, b.pod("late").Status.Phase, b.life("late", at))
+	assert.Equal(t, corev1.PodFailed, b.pod("late").Status.Phase, b.podHistory("late", at))
 	assert.Equal(t, "DeadlineExceeded", b.pod("late").Status.Reason)
 }
 
 // A container whose postStart hook fails is killed, and its status shows the waiting reason.
 func TestFailedPostStartHookKillsTheContainer(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	pod := testPod("hook", "", "")
 	pod.Spec.Containers[0].Lifecycle = &corev1.Lifecycle{PostStart: &corev1.LifecycleHandler{
@@ -186,6 +186,6 @@ func TestFailedPostStartHookKillsTheContainer(t *testing.T) {
 	_, ends := b.runsOf("pod/default/hook", at)
 	assert.Len(t, ends, 2, "the second start comes at once, the third after 10 s")
 	waits := b.pod("hook").Status.ContainerStatuses[0].State.Waiting
-	require.NotNil(t, waits, b.life("hook", at))
+	require.NotNil(t, waits, b.podHistory("hook", at))
 	assert.Contains(t, []string{"PostStartHookError", "CrashLoopBackOff"}, waits.Reason)
 }

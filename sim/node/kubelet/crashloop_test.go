@@ -11,7 +11,7 @@ import (
 )
 
 // restartDelays returns the seconds between each container exit of a pod and the following start.
-func (b *bench) delays(object string) []float64 {
+func (b *fixture) restartDelays(object string) []float64 {
 	var delays []float64
 	exit := -1.0
 	for _, e := range b.kernel.Trace().Events() {
@@ -34,11 +34,11 @@ func (b *bench) delays(object string) []float64 {
 func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 	windows := [][2]float64{{0.06, 1.1}, {10, 15.1}, {20, 30.1}, {40, 60.1}, {80, 91.1}, {160, 182}, {300, 332}}
 	for seed := range uint64(6) {
-		b := newBench(t, seed)
+		b := newFixture(t, seed)
 		b.run(5 * time.Second)
 		b.put(testPod("crash", "sleep 1; exit 1", ""))
 		b.run(16 * time.Minute)
-		delays := b.delays("pod/default/crash")
+		delays := b.restartDelays("pod/default/crash")
 		require.GreaterOrEqual(t, len(delays), len(windows))
 		for i, w := range windows {
 			assert.GreaterOrEqual(t, delays[i], w[0], "%d: %v", i, delays)
@@ -47,13 +47,13 @@ func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 	}
 }
 
-func TestOldReleasesPaceRestartsByTheirOwnPeriod(t *testing.T) {
-	b := newBench(t, 1)
+func TestOldReleasesRestartOnWorkerRetryPeriod(t *testing.T) {
+	b := newFixture(t, 1)
 	b.release = api.ReleaseOf(31)
 	b.run(5 * time.Second)
 	b.put(testPod("crash", "exit 1", ""))
 	b.run(4 * time.Minute)
-	delays := b.delays("pod/default/crash")
+	delays := b.restartDelays("pod/default/crash")
 	require.Greater(t, len(delays), 3)
 	assert.Greater(t, delays[1], 10.0)
 	assert.Less(t, delays[1], 31.0, "the worker wakes each 10 to 15 s")
@@ -62,12 +62,12 @@ func TestOldReleasesPaceRestartsByTheirOwnPeriod(t *testing.T) {
 
 // Recorded in truth/kubelet 02: after running for 615s, a container restarts immediately, and the backoff starts again
 // at 10s.
-func TestBackOffBeginsAnewAfterTenMinutesOfRunning(t *testing.T) {
-	b := newBench(t, 1)
+func TestBackOffResetsAfterTenMinutesOfRunning(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	b.put(testPod("reset", "", "runs=620s exits=1"))
 	b.run(45 * time.Minute)
-	delays := b.delays("pod/default/reset")
+	delays := b.restartDelays("pod/default/reset")
 	require.GreaterOrEqual(t, len(delays), 3)
 	for _, d := range delays {
 		assert.Less(t, d, 1.2)
@@ -75,8 +75,8 @@ func TestBackOffBeginsAnewAfterTenMinutesOfRunning(t *testing.T) {
 }
 
 // Recorded in truth/kubelet 01: pull attempts at 0, 11, 39, 89 and 180 seconds.
-func TestFailedPullsAreTriedAgainMoreAndMoreRarely(t *testing.T) {
-	b := newBench(t, 1)
+func TestFailedPullsBackOffExponentially(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	b.put(testPod("nosuch", "", "pulls=fail"))
 	began := b.kernel.Now()

@@ -12,16 +12,16 @@ import (
 // target's files through /proc.
 
 // ephemeralContainer returns the pod's ephemeral container at index i.
-func ephemeral(pod *corev1.Pod, i int) *corev1.Container {
+func ephemeralContainer(pod *corev1.Pod, i int) *corev1.Container {
 	return (*corev1.Container)(&pod.Spec.EphemeralContainers[i].EphemeralContainerCommon)
 }
 
 // unstartedEphemeralContainers returns the pod's ephemeral containers that have never run.
-func newEphemeral(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1.Container) {
+func unstartedEphemeralContainers(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1.Container) {
 	for i := range pod.Spec.EphemeralContainers {
-		spec := ephemeral(pod, i)
-		old := statusOf(pod.Status.EphemeralContainerStatuses, spec.Name)
-		if latest(status, spec.Name) == nil && (old == nil || old.ContainerID == "") {
+		spec := ephemeralContainer(pod, i)
+		old := findContainerStatus(pod.Status.EphemeralContainerStatuses, spec.Name)
+		if latestRun(status, spec.Name) == nil && (old == nil || old.ContainerID == "") {
 			list = append(list, spec)
 		}
 	}
@@ -29,10 +29,10 @@ func newEphemeral(pod *corev1.Pod, status *containerd.PodStatus) (list []*corev1
 }
 
 // ephemeralStatuses returns the statuses of the pod's ephemeral containers.
-func (c *statusMaker) ephemeral() []corev1.ContainerStatus {
+func (c *statusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
 	var specs []corev1.Container
 	for i := range c.pod.Spec.EphemeralContainers {
-		specs = append(specs, *ephemeral(c.pod, i))
+		specs = append(specs, *ephemeralContainer(c.pod, i))
 	}
-	return c.containers(specs, c.old.EphemeralContainerStatuses, false)
+	return c.appendContainerStatuses(specs, c.old.EphemeralContainerStatuses, false)
 }

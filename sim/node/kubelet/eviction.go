@@ -31,10 +31,10 @@ const containerUsage = "24Ki"
 
 // evictionManager monitors the disk and evicts pods while it is full.
 type evictionManager struct {
-	kl       *Kubelet
-	observed sim.Time    // when the disk was last observed to be full; 0 if never
-	cause    sim.EventID // the event that filled the disk or freed space on it
-	working  bool
+	kl               *Kubelet
+	lastObservedFull sim.Time    // when the disk was last observed to be full; 0 if never
+	cause            sim.EventID // the event that filled the disk or freed space on it
+	reclaiming       bool
 }
 
 // diskPressure reports whether the node has the DiskPressure condition, and starts evictions if the disk is full.
@@ -43,21 +43,21 @@ func (m *evictionManager) diskPressure() bool {
 	full, since, cause := m.kl.machine.Disk().FullSince()
 	m.cause = cause
 	if full {
-		if tick := lastTick(m.kl.loop, now, evictionPeriod); tick >= since {
-			m.observed = tick
-			if !m.working {
-				m.working = true
+		if tick := lastTick(m.kl.loopStart, now, evictionPeriod); tick >= since {
+			m.lastObservedFull = tick
+			if !m.reclaiming {
+				m.reclaiming = true
 				m.kl.scope.Go("eviction manager", m.reclaim)
 			}
 		}
 	}
-	return m.observed != 0 && now.Sub(m.observed) < pressureTransition
+	return m.lastObservedFull != 0 && now.Sub(m.lastObservedFull) < pressureTransition
 }
 
 // reclaim evicts pods for as long as the disk is full (synchronize, waitForPodsCleanup).
 func (m *evictionManager) reclaim(p *sim.Proc) {
 	for m.kl.machine.Disk().Full() {
-		m.observed = p.Now()
+		m.lastObservedFull = p.Now()
 		p.Because(m.cause)
 		m.kl.recordNode(corev1.EventTypeWarning, "EvictionThresholdMet", "Attempting to reclaim ephemeral-storage",
 			sim.Event{Level: sim.Detail})
@@ -71,18 +71,18 @@ func (m *evictionManager) reclaim(p *sim.Proc) {
 			p.Sleep(podCleanupPoll)
 		}
 	}
-	m.working = false
+	m.reclaiming = false
 }
 
 // victim returns the next pod to evict (rankDiskPressureFunc): pods that exceed their requests come first, then those
 // with the lowest priority.
 func (m *evictionManager) victim() *podWorker {
 	exceeds := func(pod *corev1.Pod) bool {
-		asked, usage := request(pod, corev1.ResourceEphemeralStorage), resource.MustParse(containerUsage)
+		asked, usage := podRequest(pod, corev1.ResourceEphemeralStorage), resource.MustParse(containerUsage)
 		return usage.Cmp(asked) > 0
 	}
 	var first *podWorker
-	for _, known := range m.kl.known.order {
+	for _, known := range m.kl.podManager.order {
 		w := m.kl.workers.get(known.pod.UID)
 		if w == nil || w.terminating || isCritical(known.pod) {
 			continue
@@ -114,14 +114,14 @@ func (m *evictionManager) evict(p *sim.Proc, w *podWorker) {
 				c.Name, containerUsage, asked.String())
 		}
 	}
-	m.kl.record(w.pod, corev1.EventTypeWarning, evictedReason, message, sim.Event{Level: storyFor(w.pod)})
+	m.kl.record(w.pod, corev1.EventTypeWarning, evictedReason, message, sim.Event{Level: traceLevelFor(w.pod)})
 	one := int64(1)
-	m.kl.killNow(p, w, &one, m.kl.disrupted(evictedReason, message, message))
+	m.kl.killNow(p, w, &one, m.kl.disruptedStatusFunc(evictedReason, message, message))
 }
 
 // disruptedStatusFunc returns the status override for a pod that the kubelet itself terminates. Up to v1.21 the rest of
 // the status is cleared, so kubectl lists the pod with the reason as its status.
-func (kl *Kubelet) disrupted(reason, message, why string) func(*corev1.PodStatus) {
+func (kl *Kubelet) disruptedStatusFunc(reason, message, why string) func(*corev1.PodStatus) {
 	return func(status *corev1.PodStatus) {
 		if !kl.options.Release.KilledPodsKeepStatus {
 			*status = corev1.PodStatus{}
@@ -139,9 +139,9 @@ func (kl *Kubelet) disrupted(reason, message, why string) func(*corev1.PodStatus
 
 // isStatusFinal reports whether a pod's status is no longer updated. Up to v1.21, that is the case in a terminal phase;
 // from v1.17 on, no container may be running either (podIsTerminated, podAndContainersAreTerminal).
-func (kl *Kubelet) isOver(status *corev1.PodStatus) bool {
+func (kl *Kubelet) isStatusFinal(status *corev1.PodStatus) bool {
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
-	return !kl.options.Release.KilledPodsKeepStatus && terminalPhase(status.Phase) &&
+	return !kl.options.Release.KilledPodsKeepStatus && isTerminalPhase(status.Phase) &&
 		(kl.options.Release.Minor < 17 || !slices.ContainsFunc(status.ContainerStatuses, runs))
 }
 
@@ -156,7 +156,7 @@ func (kl *Kubelet) killNow(p *sim.Proc, w *podWorker, grace *int64, status func(
 	if seconds != nil {
 		timeout = max(timeout, time.Duration(*seconds)*time.Second*3/2)
 	}
-	kl.workers.update(updateOptions{kind: syncKill, pod: w.pod, override: grace, statusFn: status})
+	kl.workers.update(updateOptions{kind: syncKill, pod: w.pod, graceOverride: grace, statusFn: status})
 	for began := p.Now(); !w.terminated && p.Now().Sub(began) < timeout; {
 		p.Sleep(min(100*time.Millisecond, timeout-p.Now().Sub(began)))
 	}

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-func asking(pod *corev1.Pod, cpu string, priority int32) *corev1.Pod {
+func withCPUAndPriority(pod *corev1.Pod, cpu string, priority int32) *corev1.Pod {
 	pod.Spec.Priority = &priority
 	if cpu != "" {
 		pod.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse(cpu)}
@@ -20,13 +20,13 @@ func asking(pod *corev1.Pod, cpu string, priority int32) *corev1.Pod {
 
 // When the disk fills up, DiskPressure is reported within two status updates, pods are evicted one at a time with the
 // lowest priority first, and new pods are rejected. The condition persists for five minutes after space is freed.
-func TestFullDiskEndsPodsOneByOne(t *testing.T) {
+func TestFullDiskEvictsPodsOneByOne(t *testing.T) {
 	for seed := range uint64(4) {
-		b := newBench(t, seed)
+		b := newFixture(t, seed)
 		b.run(5 * time.Second)
-		b.put(asking(testPod("high", "sleep 9999", ""), "", 100))
-		b.put(asking(testPod("low", "sleep 9999", ""), "", 1))
-		b.put(asking(testPod("system", "", ""), "", systemCritical))
+		b.put(withCPUAndPriority(testPod("high", "sleep 9999", ""), "", 100))
+		b.put(withCPUAndPriority(testPod("low", "sleep 9999", ""), "", 1))
+		b.put(withCPUAndPriority(testPod("system", "", ""), "", systemCriticalPriority))
 		b.run(20 * time.Second)
 		b.machine.Disk().SetFull(true)
 		at := b.kernel.Now()
@@ -57,24 +57,24 @@ func TestFullDiskEndsPodsOneByOne(t *testing.T) {
 
 // A critical pod that lacks CPU is admitted after preempting as few pods as possible. BestEffort pods are spared
 // because they free no CPU.
-func TestCriticalPodsPushOthersOut(t *testing.T) {
-	b := newBench(t, 1)
+func TestCriticalPodsPreemptOthers(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	b.put(testPod("besteffort", "", ""))
-	b.put(asking(testPod("small", "", "stops=3s"), "1", 0))
-	b.put(asking(testPod("large", "", "stops=3s"), "2500m", 0))
+	b.put(withCPUAndPriority(testPod("small", "", "stops=3s"), "1", 0))
+	b.put(withCPUAndPriority(testPod("large", "", "stops=3s"), "2500m", 0))
 	b.run(5 * time.Second)
-	b.put(asking(testPod("ordinary", "", ""), "2", 0))
-	b.put(asking(testPod("critical", "", ""), "2", systemCritical))
+	b.put(withCPUAndPriority(testPod("ordinary", "", ""), "2", 0))
+	b.put(withCPUAndPriority(testPod("critical", "", ""), "2", systemCriticalPriority))
 	b.run(2 * time.Second)
 	assert.Equal(t, "OutOfcpu", b.pod("ordinary").Status.Reason)
 	assert.Equal(t, corev1.PodPending, b.pod("critical").Status.Phase)
 	b.run(3 * time.Second)
 	assert.Equal(t, corev1.PodRunning, b.pod("critical").Status.Phase)
-	assert.True(t, terminalPhase(b.pod("large").Status.Phase))
+	assert.True(t, isTerminalPhase(b.pod("large").Status.Phase))
 	assert.Equal(t, corev1.PodRunning, b.pod("small").Status.Phase)
 	assert.Equal(t, corev1.PodRunning, b.pod("besteffort").Status.Phase)
-	b.put(asking(testPod("giant", "", ""), "9", systemCritical))
+	b.put(withCPUAndPriority(testPod("giant", "", ""), "9", systemCriticalPriority))
 	b.run(time.Second)
 	assert.Equal(t, "UnexpectedAdmissionError", b.pod("giant").Status.Reason)
 	assert.Contains(t, b.pod("giant").Status.Message, "[(res: cpu, q: ")

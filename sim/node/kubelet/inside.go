@@ -22,7 +22,7 @@ import (
 // kubelet's clusterDNS and clusterDomain settings.
 
 // sourceData returns the data of a ConfigMap or Secret in the kubelet's cache.
-func (kl *Kubelet) data(key sourceKey) map[string]string {
+func (kl *Kubelet) sourceData(key sourceKey) map[string]string {
 	held, data := kl.sources[key], map[string]string{}
 	if held == nil { // an optional source that does not exist
 		return data
@@ -43,7 +43,7 @@ func (kl *Kubelet) data(key sourceKey) map[string]string {
 
 // environ returns a function that yields a container's environment variables. They are computed lazily, unless they
 // come from objects that could change in the meantime.
-func (w *podWorker) environ(o *start) func() map[string]string {
+func (w *podWorker) environ(o *startSpec) func() map[string]string {
 	spec, sandbox := o.spec, o.sandbox
 	var all map[string]string
 	collect := func(pod *corev1.Pod) {
@@ -55,7 +55,7 @@ func (w *podWorker) environ(o *start) func() map[string]string {
 			}
 			pod = &known
 		}
-		all = w.kl.variables(pod, spec)
+		all = w.kl.environmentVariables(pod, spec)
 	}
 	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
 		collect(o.pod)
@@ -68,7 +68,7 @@ func (w *podWorker) environ(o *start) func() map[string]string {
 	}
 }
 
-func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string]string {
+func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) map[string]string {
 	all := map[string]string{"HOSTNAME": kl.hostname(pod), "HOME": "/root",
 		"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	links := pod.Spec.EnableServiceLinks == nil || *pod.Spec.EnableServiceLinks
@@ -86,7 +86,7 @@ func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string
 		case from.SecretRef != nil:
 			key.secret, key.name = true, from.SecretRef.Name
 		}
-		for name, value := range kl.data(key) { // any order: the entries are copied into another map
+		for name, value := range kl.sourceData(key) { // any order: the entries are copied into another map
 			all[from.Prefix+name] = value
 		}
 	}
@@ -96,15 +96,15 @@ func (kl *Kubelet) variables(pod *corev1.Pod, spec *corev1.Container) map[string
 		set := true
 		switch {
 		case from == nil:
-			value = expanded(env.Value, func() map[string]string { return all })
+			value = expandVariables(env.Value, func() map[string]string { return all })
 		case from.ConfigMapKeyRef != nil:
-			value, set = kl.data(sourceKey{false, pod.Namespace, from.ConfigMapKeyRef.Name})[from.ConfigMapKeyRef.Key]
+			value, set = kl.sourceData(sourceKey{false, pod.Namespace, from.ConfigMapKeyRef.Name})[from.ConfigMapKeyRef.Key]
 		case from.SecretKeyRef != nil:
-			value, set = kl.data(sourceKey{true, pod.Namespace, from.SecretKeyRef.Name})[from.SecretKeyRef.Key]
+			value, set = kl.sourceData(sourceKey{true, pod.Namespace, from.SecretKeyRef.Name})[from.SecretKeyRef.Key]
 		case from.FieldRef != nil:
-			value, set = fieldOf(pod, from.FieldRef.FieldPath)
+			value, set = podFieldValue(pod, from.FieldRef.FieldPath)
 		case from.ResourceFieldRef != nil:
-			value = kl.resourceOf(pod, spec.Name, from.ResourceFieldRef)
+			value = kl.resourceFieldValue(pod, spec.Name, from.ResourceFieldRef)
 		default:
 			set = false
 		}
@@ -149,14 +149,14 @@ func serviceVariables(into map[string]string, service *corev1.Service) {
 }
 
 // variableReference matches $(NAME), or $$, which is an escaped $.
-var reference = regexp.MustCompile(`\$(\$|\([^)]*\))`)
+var variableReference = regexp.MustCompile(`\$(\$|\([^)]*\))`)
 
 // expandVariables replaces $(NAME) references with their values. References to unset variables are left unchanged.
-func expanded(text string, variables func() map[string]string) string {
+func expandVariables(text string, variables func() map[string]string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
-	return reference.ReplaceAllStringFunc(text, func(found string) string {
+	return variableReference.ReplaceAllStringFunc(text, func(found string) string {
 		if found == "$$" {
 			return "$"
 		}
@@ -171,14 +171,14 @@ func expanded(text string, variables func() map[string]string) string {
 func argvOf(spec *corev1.Container, variables func() map[string]string) []string {
 	argv := append(append([]string(nil), spec.Command...), spec.Args...)
 	for i := range argv {
-		argv[i] = expanded(argv[i], variables)
+		argv[i] = expandVariables(argv[i], variables)
 	}
 	return argv
 }
 
 // podFieldValue returns the downward API value of a pod field (pkg/kubelet/kubelet_pods.go
 // podFieldSelectorRuntimeValue, pkg/fieldpath).
-func fieldOf(pod *corev1.Pod, field string) (value string, known bool) {
+func podFieldValue(pod *corev1.Pod, field string) (value string, known bool) {
 	if name, rest, found := strings.Cut(field, "['"); found {
 		from := map[string]map[string]string{"metadata.labels": pod.Labels, "metadata.annotations": pod.Annotations}[name]
 		return from[strings.TrimSuffix(rest, "']")], from != nil
@@ -199,7 +199,7 @@ func fieldOf(pod *corev1.Pod, field string) (value string, known bool) {
 
 // resourceFieldValue returns the downward API value of a container resource (pkg/api/v1/resource/helpers.go). An unset
 // limit defaults to the node's allocatable amount.
-func (kl *Kubelet) resourceOf(pod *corev1.Pod, container string, ref *corev1.ResourceFieldSelector) string {
+func (kl *Kubelet) resourceFieldValue(pod *corev1.Pod, container string, ref *corev1.ResourceFieldSelector) string {
 	spec := containerSpec(pod, cmp.Or(ref.ContainerName, container))
 	if spec == nil {
 		return "0"
@@ -225,7 +225,7 @@ func (kl *Kubelet) hostname(pod *corev1.Pod) string {
 }
 
 // hostsFile returns the content of a pod's /etc/hosts (pkg/kubelet/kubelet_pods.go managedHostsFileContent).
-func (kl *Kubelet) hosts(pod *corev1.Pod, ip string) string {
+func (kl *Kubelet) hostsFile(pod *corev1.Pod, ip string) string {
 	text := "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n"
 	switch name := kl.hostname(pod); {
 	case pod.Spec.HostNetwork:
@@ -297,7 +297,7 @@ func userOf(pod *corev1.Pod, spec *corev1.Container) (user program.User) {
 }
 
 // sharesProcessNamespace reports whether a container can see the processes of other containers in its pod.
-func seesOthers(pod *corev1.Pod, name string) bool {
+func sharesProcessNamespace(pod *corev1.Pod, name string) bool {
 	return ptr.Deref(pod.Spec.ShareProcessNamespace, false) || slices.ContainsFunc(pod.Spec.EphemeralContainers,
 		func(e corev1.EphemeralContainer) bool { return e.Name == name && e.TargetContainerName != "" })
 }

@@ -22,7 +22,7 @@ import (
 func TestKubeletRunsAControlPlane(t *testing.T) {
 	k := sim.New(1)
 	defer k.Close()
-	c, err := cluster.New(k, &spec.Cluster{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Single,
+	c, err := cluster.New(k, &spec.ClusterSpec{Kubernetes: "v1.36", Install: spec.Kubeadm, Topology: spec.Single,
 		ControlPlanes: 1, Workers: []spec.Worker{{Name: "worker-1"}}, Fsync: time.Millisecond,
 		Network: spec.Network{Latency: 500 * time.Microsecond}})
 	require.NoError(t, err)
@@ -37,32 +37,32 @@ func TestKubeletRunsAControlPlane(t *testing.T) {
 	for _, name := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		pod := mirrors[name+"-cp-1"]
 		require.NotNil(t, pod, name)
-		assert.True(t, ready(pod), name)
+		assert.True(t, isPodReady(pod), name)
 	}
 
 	created := k.Now()
-	create(t, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "app", Namespace: "default"},
+	createObject(t, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "app", Namespace: "default"},
 		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "registry.local/app:1"}}}})
-	for !ready(app(c)) {
+	for !isPodReady(findAppPod(c)) {
 		_, err := k.Step()
 		require.NoError(t, err)
 		require.Less(t, k.Now().Sub(created), time.Second)
 	}
 
-	server := process(c, "kube-apiserver")
+	server := findControlPlaneProcess(c, "kube-apiserver")
 	restarted := k.Now()
 	server.Signal(hardware.SIGKILL)
-	for process(c, "kube-apiserver") == nil {
+	for findControlPlaneProcess(c, "kube-apiserver") == nil {
 		_, err := k.Step()
 		require.NoError(t, err)
 		require.Less(t, k.Now().Sub(restarted), 1200*time.Millisecond)
 	}
 	require.NoError(t, k.RunUntil(k.Now().Add(time.Minute)))
-	assert.True(t, ready(app(c)))
-	assert.Zero(t, app(c).Status.ContainerStatuses[0].RestartCount)
+	assert.True(t, isPodReady(findAppPod(c)))
+	assert.Zero(t, findAppPod(c).Status.ContainerStatuses[0].RestartCount)
 }
 
-func create(t *testing.T, c *cluster.Cluster, object api.Object) {
+func createObject(t *testing.T, c *cluster.Cluster, object api.Object) {
 	failed, done := error(nil), false
 	c.Machine(spec.Admin).Start("kubectl", func(p *hardware.Process) {
 		client := c.Client(p, controlplane.ClientConfig{Server: "https://cp-1:6443", User: "kubernetes-admin",
@@ -77,7 +77,7 @@ func create(t *testing.T, c *cluster.Cluster, object api.Object) {
 	require.NoError(t, failed)
 }
 
-func app(c *cluster.Cluster) *corev1.Pod {
+func findAppPod(c *cluster.Cluster) *corev1.Pod {
 	for _, object := range c.World().Objects(api.Pods) {
 		if pod := object.(*corev1.Pod); pod.Name == "app" {
 			return pod
@@ -86,7 +86,7 @@ func app(c *cluster.Cluster) *corev1.Pod {
 	return nil
 }
 
-func ready(pod *corev1.Pod) bool {
+func isPodReady(pod *corev1.Pod) bool {
 	if pod == nil {
 		return false
 	}
@@ -98,7 +98,7 @@ func ready(pod *corev1.Pod) bool {
 	return false
 }
 
-func process(c *cluster.Cluster, name string) *hardware.Process {
+func findControlPlaneProcess(c *cluster.Cluster, name string) *hardware.Process {
 	for _, p := range c.Machine("cp-1").Processes() {
 		if p.Name == name {
 			return p

@@ -70,15 +70,15 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 			main++
 		}
 	}
-	turn := &killTurn{left: len(kills), main: main, sidecars: sidecars}
+	turn := &terminationOrdering{remaining: len(kills), mainRemaining: main, sidecars: sidecars}
 	killers := make([]*sim.Proc, len(kills))
 	for i := range kills {
 		killers[i] = kl.scope.Go("kill container", func(p *sim.Proc) {
 			err := kl.killContainer(p, pod, &kills[i], override, turn)
-			turn.ended(&kills[i], err)
+			turn.containerTerminated(&kills[i], err)
 		})
 	}
-	for turn.left > 0 {
+	for turn.remaining > 0 {
 		turn.wait(p, sim.Forever)
 		if p.Canceled() {
 			for _, killer := range killers {
@@ -87,7 +87,7 @@ func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containe
 			return containerd.ErrCanceled
 		}
 	}
-	return turn.failed
+	return turn.firstErr
 }
 
 // sidecarsOf returns the sidecars among the containers to kill, in reverse spec order.
@@ -106,44 +106,44 @@ func sidecarsOf(pod *corev1.Pod, kills []containerKill) (list []*containerKill) 
 }
 
 // terminationOrdering coordinates the order in which a pod's containers stop, like the upstream type of the same name.
-type killTurn struct {
-	left     int
-	main     int              // the number of main containers that have not exited yet
-	sidecars []*containerKill // the sidecars that have not exited yet, in termination order
-	waiting  []*sim.Future[struct{}]
-	failed   error
+type terminationOrdering struct {
+	remaining     int
+	mainRemaining int              // the number of main containers that have not exited yet
+	sidecars      []*containerKill // the sidecars that have not exited yet, in termination order
+	waiters       []*sim.Future[struct{}]
+	firstErr      error
 }
 
-func (t *killTurn) ended(kill *containerKill, err error) {
-	if err != nil && t.failed == nil {
-		t.failed = err
+func (t *terminationOrdering) containerTerminated(kill *containerKill, err error) {
+	if err != nil && t.firstErr == nil {
+		t.firstErr = err
 	}
-	t.left--
+	t.remaining--
 	if i := slices.Index(t.sidecars, kill); i >= 0 {
 		t.sidecars = slices.Delete(slices.Clone(t.sidecars), i, i+1)
 	} else {
-		t.main--
+		t.mainRemaining--
 	}
-	waiting := t.waiting
-	t.waiting = nil
+	waiting := t.waiters
+	t.waiters = nil
 	for _, f := range waiting {
 		f.Resolve(struct{}{}, nil)
 	}
 }
 
 // wait blocks until another container exits or the timeout expires.
-func (t *killTurn) wait(p *sim.Proc, within time.Duration) {
+func (t *terminationOrdering) wait(p *sim.Proc, timeout time.Duration) {
 	f := sim.NewFuture[struct{}]()
-	t.waiting = append(t.waiting, f)
-	_, _ = f.Await(p, within) // callers check their condition again after a wakeup or a timeout
+	t.waiters = append(t.waiters, f)
+	_, _ = f.Await(p, timeout) // callers check their condition again after a wakeup or a timeout
 }
 
 // waitForTurn blocks until the container may be stopped, or the timeout expires. It returns the time waited, truncated
 // to whole seconds.
-func (t *killTurn) of(p *sim.Proc, kill *containerKill, within time.Duration) time.Duration {
+func (t *terminationOrdering) waitForTurn(p *sim.Proc, kill *containerKill, timeout time.Duration) time.Duration {
 	began := p.Now()
-	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.main > 0 || t.sidecars[0] != kill) {
-		left := within - p.Now().Sub(began)
+	for !p.Canceled() && slices.Contains(t.sidecars, kill) && (t.mainRemaining > 0 || t.sidecars[0] != kill) {
+		left := timeout - p.Now().Sub(began)
 		if left <= 0 {
 			break
 		}
@@ -155,7 +155,7 @@ func (t *killTurn) of(p *sim.Proc, kill *containerKill, within time.Duration) ti
 // killContainer runs a container's preStop hook, waits for its turn and stops it. If turn is nil, it does not wait for
 // other containers.
 func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKill, override *int64,
-	turn *killTurn) error {
+	turn *terminationOrdering) error {
 	grace := int64(minimumGracePeriod)
 	if pod != nil {
 		grace = kl.gracePeriod(pod, kill)
@@ -167,7 +167,7 @@ func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKi
 		if kill.message != "" {
 			trace.Level = sim.Story
 		}
-		kl.kernel.Because(kl.recordIn(of{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
+		kl.kernel.Because(kl.recordForContainer(containerRef{pod, kill.container.Name}, corev1.EventTypeNormal, "Killing", message, trace))
 	}
 	if override != nil {
 		grace = *override
@@ -177,7 +177,7 @@ func (kl *Kubelet) killContainer(p *sim.Proc, pod *corev1.Pod, kill *containerKi
 		left -= kl.preStop(p, pod, kill, left)
 	}
 	if turn != nil && left > 0 {
-		left -= turn.of(p, kill, left)
+		left -= turn.waitForTurn(p, kill, left)
 	}
 	left = max(left.Truncate(time.Second), minimumGracePeriod*time.Second)
 	return kl.runtime.StopContainer(p, kill.container, left)
@@ -199,14 +199,14 @@ func (kl *Kubelet) gracePeriod(pod *corev1.Pod, kill *containerKill) int64 {
 func (kl *Kubelet) preStop(p *sim.Proc, pod *corev1.Pod, kill *containerKill, grace time.Duration) time.Duration {
 	began := p.Now()
 	if status, output := runHook(p, kill.spec.Lifecycle.PreStop, kill.container, grace); status != 0 {
-		kl.hookFailed(pod, "PreStop", kill.spec.Lifecycle.PreStop, status, output)
+		kl.recordHookFailure(pod, "PreStop", kill.spec.Lifecycle.PreStop, status, output)
 	}
 	return p.Now().Sub(began).Truncate(time.Second)
 }
 
 // recordHookFailure records an Event for a failed hook. From v1.26 on, the details appear only in the container's
 // status.
-func (kl *Kubelet) hookFailed(pod *corev1.Pod, which string, hook *corev1.LifecycleHandler, status int, output string) {
+func (kl *Kubelet) recordHookFailure(pod *corev1.Pod, which string, hook *corev1.LifecycleHandler, status int, output string) {
 	message := which + "Hook failed"
 	if kl.options.Release.Minor < 26 {
 		message = hookError(pod, hook, status, output)
@@ -229,7 +229,7 @@ func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Containe
 	if status == 0 {
 		return nil
 	}
-	kl.hookFailed(pod, "PostStart", spec.Lifecycle.PostStart, status, output)
+	kl.recordHookFailure(pod, "PostStart", spec.Lifecycle.PostStart, status, output)
 	kill := containerKill{container: c, spec: spec, message: "FailedPostStartHook"}
 	if err := kl.killContainer(p, pod, &kill, nil, nil); err != nil {
 		return err
@@ -238,13 +238,13 @@ func (kl *Kubelet) postStart(p *sim.Proc, pod *corev1.Pod, spec *corev1.Containe
 }
 
 // runHook runs an exec or sleep hook for at most timeout. Any other kind of hook succeeds immediately.
-func runHook(p *sim.Proc, hook *corev1.LifecycleHandler, c *containerd.Container, within time.Duration) (status int,
+func runHook(p *sim.Proc, hook *corev1.LifecycleHandler, c *containerd.Container, timeout time.Duration) (status int,
 	output string) {
 	switch {
 	case hook.Sleep != nil:
-		p.Sleep(min(time.Duration(hook.Sleep.Seconds)*time.Second, within))
+		p.Sleep(min(time.Duration(hook.Sleep.Seconds)*time.Second, timeout))
 	case hook.Exec != nil:
-		e, _ := c.Exec(p, hook.Exec.Command, "", within) // a hook that times out is abandoned and does not count as failed
+		e, _ := c.Exec(p, hook.Exec.Command, "", timeout) // a hook that times out is abandoned and does not count as failed
 		return e.Status, e.Stdout + e.Stderr
 	}
 	return 0, ""

@@ -43,45 +43,45 @@ type Kubelet struct {
 	runtime *containerd.Runtime
 	events  *controlplane.Recorder
 	// The client for Lease and Node status updates, which has no rate limit.
-	heartbeat api.Client
+	heartbeatClient api.Client
 
 	nodes    *controlplane.Informer[*corev1.Node]
 	services *controlplane.Informer[*corev1.Service]
 	pods     *controlplane.Informer[*corev1.Pod]
 
-	began     sim.Time // when Main was called
-	startedBy sim.EventID
-	loop      sim.Time // the time of the first tick of the sync loop's tickers and of PLEG
-	running   bool     // the sync loop has started
-	known     podManager
-	workers   podWorkers
-	resyncs   resyncs
-	status    statusManager
+	startedAt  sim.Time // when Main was called
+	startedBy  sim.EventID
+	loopStart  sim.Time // the time of the first tick of the sync loop's tickers and of PLEG
+	running    bool     // the sync loop has started
+	podManager podManager
+	workers    podWorkers
+	resyncs    resyncQueue
+	status     statusManager
 	// The last image name that passed validation, cached to avoid parsing it again.
-	validImage string
-	probes     proberManager
-	node       nodeStatus
-	health     runtimeHealth
-	eviction   evictionManager
-	lease      leaseController
-	static     fileSource
-	apiReady   bool // the API server pod source has synced
-	fileReady  bool
-	clean      sim.Timer
-	crashes    backoff // the restart backoff for containers
-	pulls      backoff // the backoff for image pulls
-	sources    map[sourceKey]*heldSource
-	claimDirs  map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
-	relists    relists
-	shutdown   nodeShutdown
-	hostIPs    []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
+	lastValidImage    string
+	probes            proberManager
+	node              nodeStatus
+	health            runtimeHealth
+	eviction          evictionManager
+	lease             leaseController
+	staticPods        fileSource
+	apiReady          bool // the API server pod source has synced
+	fileReady         bool
+	housekeepingTimer sim.Timer
+	restartBackoff    backoff // the restart backoff for containers
+	pullBackoff       backoff // the backoff for image pulls
+	sources           map[sourceKey]*cachedSource
+	claimDirs         map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
+	relists           relistQueue
+	shutdown          nodeShutdown
+	hostIPs           []corev1.HostIP // the hostIPs value shared by all pod statuses on this node
 }
 
 // Main is the kubelet's main function. The process exits with status 1 if its flags or files are invalid.
 func Main(p *hardware.Process, argv []string, options Options) {
 	config, err := configOf(p, argv, options.Release)
-	if config.unknown != nil {
-		controlplane.LogError(p, "Using lenient decoding as strict decoding failed", config.unknown)
+	if config.strictDecodeErr != nil {
+		controlplane.LogError(p, "Using lenient decoding as strict decoding failed", config.strictDecodeErr)
 	}
 	if err == nil {
 		err = config.checkClientCA(p)
@@ -92,22 +92,22 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	}
 	kl := &Kubelet{process: p, machine: p.Machine(), kernel: p.Kernel(), scope: p.Scope(), options: options,
 		runtime: options.Runtime, random: p.Kernel().Rand("kubelet/" + p.Machine().Name), config: config,
-		sources: map[sourceKey]*heldSource{}}
+		sources: map[sourceKey]*cachedSource{}}
 	if err := kl.connect(); err != nil {
 		p.Exit(1, "failed to run Kubelet: "+err.Error())
 		return
 	}
-	kl.began, kl.startedBy = kl.kernel.Now(), kl.kernel.Cause()
-	kl.crashes = newBackoff(backOffPeriod, kl.config.crashLoopMax, kl.crashResetAfter())
-	kl.pulls = newBackoff(backOffPeriod, 5*time.Minute, 10*time.Minute)
+	kl.startedAt, kl.startedBy = kl.kernel.Now(), kl.kernel.Cause()
+	kl.restartBackoff = newBackoff(backOffPeriod, kl.config.crashLoopMax, kl.crashResetAfter())
+	kl.pullBackoff = newBackoff(backOffPeriod, 5*time.Minute, 10*time.Minute)
 	kl.hostIPs = []corev1.HostIP{{IP: kl.hostIP()}}
-	kl.known.init()
+	kl.podManager.init()
 	kl.workers.init(kl)
 	kl.status.init(kl)
 	kl.probes.init(kl)
 	kl.node.init(kl)
 	kl.lease.init(kl)
-	kl.static.init(kl)
+	kl.staticPods.init(kl)
 	kl.resyncs.kl = kl
 	kl.resyncs.random = kl.random
 	kl.eviction.kl = kl
@@ -179,11 +179,11 @@ func (kl *Kubelet) run() {
 	kl.recordNode(corev1.EventTypeNormal, "Starting", "Starting kubelet.", sim.Event{Level: sim.Detail})
 	kl.recordNode(corev1.EventTypeNormal, "NodeAllocatableEnforced", "Updated Node Allocatable limit across pods",
 		sim.Event{Level: sim.Detail})
-	kl.loop = kl.kernel.Now()
+	kl.loopStart = kl.kernel.Now()
 	kl.health.start(kl)
 	kl.running = true
 	kl.runtime.Subscribe(kl.scope, kl.runtimeChanged)
-	kl.static.start()
+	kl.staticPods.start()
 	if kl.options.Release.NodeLeases {
 		kl.lease.start()
 	}
@@ -200,7 +200,7 @@ func (kl *Kubelet) waitForNode() {
 	if !kl.nodes.HasSynced() {
 		// Continue at the first once-per-second check after the list arrives.
 		kl.nodes.OnSync(func() {
-			kl.scope.At(nextTick(kl.loop, kl.kernel.Now(), sourceWaitPeriod), "api source", kl.watchPods)
+			kl.scope.At(nextTick(kl.loopStart, kl.kernel.Now(), sourceWaitPeriod), "api source", kl.watchPods)
 		})
 		return
 	}
@@ -215,11 +215,11 @@ func (kl *Kubelet) watchPods() {
 		OnUpdate: kl.podUpdated,
 		OnDelete: func(pod *corev1.Pod, _ bool) { kl.podRemoved(pod) },
 		// An etcd restore may have reverted a status update that the watch had not delivered yet.
-		OnUnchanged: kl.status.observed,
+		OnUnchanged: kl.status.onPodObserved,
 	})
 	kl.pods.OnSync(func() {
 		kl.apiReady = true
-		kl.housekeepingSoon()
+		kl.scheduleHousekeeping()
 	})
 	kl.pods.Start()
 }
@@ -255,17 +255,17 @@ func (kl *Kubelet) now() metav1.Time {
 
 // record records an Event about a pod.
 func (kl *Kubelet) record(pod *corev1.Pod, kind, reason, message string, trace sim.Event) sim.EventID {
-	return kl.recordIn(of{pod, ""}, kind, reason, message, trace)
+	return kl.recordForContainer(containerRef{pod, ""}, kind, reason, message, trace)
 }
 
 // containerRef identifies a container in a pod, or the pod itself if container is "".
-type of struct {
+type containerRef struct {
 	pod       *corev1.Pod
 	container string
 }
 
 // recordForContainer records an Event about a container.
-func (kl *Kubelet) recordIn(c of, kind, reason, message string, trace sim.Event) sim.EventID {
+func (kl *Kubelet) recordForContainer(c containerRef, kind, reason, message string, trace sim.Event) sim.EventID {
 	return kl.events.Record(controlplane.Event{Resource: api.Pods, Object: c.pod, Container: c.container, Type: kind,
 		Reason: reason, Message: message, Trace: trace})
 }
@@ -281,7 +281,7 @@ func (kl *Kubelet) recordNode(kind, reason, message string, trace sim.Event) sim
 }
 
 // traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
-func storyFor(pod *corev1.Pod) sim.Level {
+func traceLevelFor(pod *corev1.Pod) sim.Level {
 	if pod.Namespace == metav1.NamespaceSystem {
 		return sim.Detail
 	}
@@ -304,7 +304,7 @@ func isMirror(pod *corev1.Pod) bool {
 	return ok
 }
 
-func terminalPhase(phase corev1.PodPhase) bool {
+func isTerminalPhase(phase corev1.PodPhase) bool {
 	return phase == corev1.PodFailed || phase == corev1.PodSucceeded
 }
 

@@ -26,7 +26,7 @@ func defaultLimit(minor int) requestLimit {
 }
 
 // applyConfig applies the values from a configuration file. A nil qps or a zero burst means unset.
-func (l *requestLimit) read(qps *int32, burst int32) {
+func (l *requestLimit) applyConfig(qps *int32, burst int32) {
 	if qps != nil {
 		l.qps = *qps
 	}
@@ -47,8 +47,8 @@ func (c *config) validate() error {
 		number      int32
 		field, flag string
 	}{
-		{c.events.burst, "eventBurst", "event-burst"}, {c.events.qps, "eventRecordQPS", "event-qps"},
-		{c.api.burst, "kubeAPIBurst", "kube-api-burst"}, {c.api.qps, "kubeAPIQPS", "kube-api-qps"},
+		{c.eventLimit.burst, "eventBurst", "event-burst"}, {c.eventLimit.qps, "eventRecordQPS", "event-qps"},
+		{c.apiLimit.burst, "kubeAPIBurst", "kube-api-burst"}, {c.apiLimit.qps, "kubeAPIQPS", "kube-api-qps"},
 	} {
 		if value.number < 0 {
 			bad = append(bad, fmt.Sprintf("invalid configuration: %s (--%s) %d must not be a negative number", value.field,
@@ -69,12 +69,12 @@ func (c *config) validate() error {
 
 // useClient derives the kubelet's three clients from client. They share its connection.
 func (kl *Kubelet) useClient(client api.Client) error {
-	limit := kl.config.api.limit()
+	limit := kl.config.apiLimit.limit()
 	if err := limit.Check(); err != nil {
 		return fmt.Errorf("failed to initialize kubelet client: %w", err)
 	}
-	kl.heartbeat, kl.client = client, controlplane.Throttled(client, limit)
-	kl.events = controlplane.NewRecorder(controlplane.Throttled(client, kl.config.events.limit()), "kubelet").
-		On(kl.config.nodeName, kl.machine.Clock().Now)
+	kl.heartbeatClient, kl.client = client, controlplane.Throttled(client, limit)
+	kl.events = controlplane.NewRecorder(controlplane.Throttled(client, kl.config.eventLimit.limit()), "kubelet").
+		WithHost(kl.config.nodeName, kl.machine.Clock().Now)
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 
 // The kubelet's rate limits default by release. The configuration file overrides the defaults, and flags override the
 // file.
-func TestRequestLimits(t *testing.T) {
-	b := newBench(t, 1)
+func TestRateLimitsComeFromReleaseFileAndFlags(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	write := func(text string) {
 		require.NoError(t, b.machine.Disk().WriteFileSync("/var/lib/kubelet/config.yaml", []byte(text)))
@@ -51,8 +51,8 @@ func TestRequestLimits(t *testing.T) {
 					continue
 				}
 				require.NoError(t, err)
-				assert.Equal(t, tt.api, c.api, "%v", tt)
-				assert.Equal(t, tt.events, c.events, "%v", tt)
+				assert.Equal(t, tt.api, c.apiLimit, "%v", tt)
+				assert.Equal(t, tt.events, c.eventLimit, "%v", tt)
 			}
 			done = true
 		})
@@ -64,7 +64,7 @@ func TestRequestLimits(t *testing.T) {
 // A zero duration in the file means the default, whereas a zero flag stays zero. Only the file ties the report
 // frequency to the update frequency.
 func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	for _, tt := range []struct {
 		file           string
@@ -85,15 +85,15 @@ func TestZeroDurationsOfTheFileAreDefaults(t *testing.T) {
 			c, err := configOf(p, append(tt.args, "--config=/c.yaml"), api.ReleaseOf(tt.minor))
 			require.NoError(t, err)
 			assert.Equal(t, []time.Duration{tt.update, tt.report, time.Minute},
-				[]time.Duration{c.statusUpdate, c.statusReport, c.syncFrequency}, "%v", tt)
+				[]time.Duration{c.statusUpdateFrequency, c.statusReportFrequency, c.syncFrequency}, "%v", tt)
 		})
 		b.run(time.Second)
 	}
 }
 
 // With an update frequency of zero, the real kubelet keeps a CPU busy but posts no more statuses than usual.
-func TestStatusWithoutPausePostsNoMore(t *testing.T) {
-	b := newBench(t, 1)
+func TestZeroUpdateFrequencyPostsNoExtraStatuses(t *testing.T) {
+	b := newFixture(t, 1)
 	b.args = append(b.args, "--node-status-update-frequency=0s")
 	b.run(30 * time.Second)
 	steps, writes := b.kernel.Steps(), len(b.server.writes)
@@ -105,7 +105,7 @@ func TestStatusWithoutPausePostsNoMore(t *testing.T) {
 // Kubelets with the same arguments share one parsed configuration, even though each machine has its own copy of the
 // release.
 func TestConfigurationIsReadOnce(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	var read []config
 	b.machine.Start("test", func(p *hardware.Process) {
@@ -123,7 +123,7 @@ func TestConfigurationIsReadOnce(t *testing.T) {
 
 // Pod statuses and Events are throttled by separate rate limiters, and Lease renewals are not throttled.
 func TestLeasesDoNotWaitForTheRateLimit(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.args = append(b.args, "--kube-api-qps=1", "--kube-api-burst=1", "--event-qps=1", "--event-burst=2")
 	b.run(time.Minute)
 	began := b.kernel.Now()

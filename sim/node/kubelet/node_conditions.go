@@ -17,10 +17,10 @@ import (
 // properties. Leaves out: the image list, and memory and PID pressure.
 
 // notReadyMessage returns why the node is not ready, or "" if it is ready.
-func (n *nodeStatus) problem() string {
-	problems := n.kl.health.problems()
-	if n.storage != "" {
-		problems = append(problems, n.storage)
+func (n *nodeStatus) notReadyMessage() string {
+	problems := n.kl.health.runtimeErrors()
+	if n.storageError != "" {
+		problems = append(problems, n.storageError)
 	}
 	if n.kl.shutdown.active {
 		problems = append(problems, "node is shutting down")
@@ -29,7 +29,7 @@ func (n *nodeStatus) problem() string {
 }
 
 // pressureCondition is a node pressure condition together with the reason of the Event that announces it.
-type pressure struct {
+type pressureCondition struct {
 	kind                   corev1.NodeConditionType
 	status                 corev1.ConditionStatus
 	reason, message, event string
@@ -44,7 +44,7 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 		current.Status.Conditions...)
 	changed := n.setMachineInfo(status)
 	now := n.kl.now()
-	pressures := [...]pressure{
+	pressures := [...]pressureCondition{
 		{corev1.NodeMemoryPressure, corev1.ConditionFalse, "KubeletHasSufficientMemory",
 			"kubelet has sufficient memory available", "NodeHasSufficientMemory"},
 		{corev1.NodeDiskPressure, corev1.ConditionFalse, "KubeletHasNoDiskPressure", "kubelet has no disk pressure",
@@ -52,8 +52,8 @@ func (n *nodeStatus) compute(current *corev1.Node, problem string) (*corev1.Node
 		{corev1.NodePIDPressure, corev1.ConditionFalse, "KubeletHasSufficientPID",
 			"kubelet has sufficient PID available", "NodeHasSufficientPID"},
 	}
-	if n.full {
-		pressures[1] = pressure{corev1.NodeDiskPressure, corev1.ConditionTrue, "KubeletHasDiskPressure",
+	if n.hasDiskPressure {
+		pressures[1] = pressureCondition{corev1.NodeDiskPressure, corev1.ConditionTrue, "KubeletHasDiskPressure",
 			"kubelet has disk pressure", "NodeHasDiskPressure"}
 	}
 	for _, c := range pressures {
@@ -102,7 +102,7 @@ func (n *nodeStatus) recordReady(ready corev1.NodeCondition, after time.Duration
 	if ready.Status != corev1.ConditionTrue {
 		reason = "NodeNotReady"
 	} else {
-		event.Cause = cmp.Or(n.kl.process.Recovered(n.kl.kernel.Now().Add(-max(after, 0))), seen)
+		event.Cause = cmp.Or(n.kl.process.RecoveryCause(n.kl.kernel.Now().Add(-max(after, 0))), seen)
 	}
 	n.kl.kernel.Because(n.kl.recordNode(corev1.EventTypeNormal, reason,
 		"Node "+n.kl.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write

@@ -30,29 +30,29 @@ const (
 
 // leaseController periodically renews the node's Lease.
 type leaseController struct {
-	kl      *Kubelet
-	random  *sim.Stream
-	latest  *coordinationv1.Lease
-	renewed sim.Time // when the API server last confirmed a renewal
-	tries   int
-	backoff time.Duration
-	timeout time.Duration
+	kl          *Kubelet
+	random      *sim.Stream
+	latest      *coordinationv1.Lease
+	lastRenewed sim.Time // when the API server last confirmed a renewal
+	tries       int
+	backoff     time.Duration
+	timeout     time.Duration
 
-	orEnsure bool // whether to fall back to ensure if the in-flight update keeps failing
-	answered func(*api.Response, error)
+	fallBackToEnsure bool // whether to fall back to ensure if the in-flight update keeps failing
+	updateCallback   func(*api.Response, error)
 }
 
 // renewal holds a Lease update in a single allocation, because renewals are half of an idle cluster's work.
 type renewal struct {
-	lease   coordinationv1.Lease
-	renewed metav1.MicroTime
-	request api.Request
+	lease     coordinationv1.Lease
+	renewTime metav1.MicroTime
+	request   api.Request
 }
 
 func (c *leaseController) init(kl *Kubelet) {
 	c.kl, c.random = kl, kl.kernel.Rand("kubelet/lease/"+kl.machine.Name)
 	c.timeout = min(heartbeatTimeout, kl.config.leaseDuration)
-	c.answered = c.updated
+	c.updateCallback = c.onUpdateResponse
 }
 
 func (c *leaseController) start() { c.Run() }
@@ -68,43 +68,43 @@ func (c *leaseController) Run() {
 	c.ensure()
 }
 
-func (c *leaseController) next() {
+func (c *leaseController) scheduleNext() {
 	interval := c.kl.config.leaseDuration / leaseRenewFraction
 	c.kl.scope.AfterRun(c.random.Jitter(interval, leaseRenewJitter), leaseControllerName, c)
 }
 
 // update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed
 // by ensure.
-func (c *leaseController) update(orEnsure bool) {
+func (c *leaseController) update(fallBackToEnsure bool) {
 	r := &renewal{}
-	r.lease, r.renewed = *c.latest, metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
-	r.lease.Spec.RenewTime = &r.renewed
+	r.lease, r.renewTime = *c.latest, metav1.NewMicroTime(c.kl.machine.Clock().Now().Truncate(time.Microsecond))
+	r.lease.Spec.RenewTime = &r.renewTime
 	r.request = api.Request{Verb: api.Update, Resource: api.Leases, Namespace: nodeLeaseNamespace, Name: c.latest.Name,
-		Object: &r.lease, Within: c.timeout}
-	c.orEnsure = orEnsure
-	c.kl.heartbeat.Start(&r.request, c.answered)
+		Object: &r.lease, Timeout: c.timeout}
+	c.fallBackToEnsure = fallBackToEnsure
+	c.kl.heartbeatClient.Start(&r.request, c.updateCallback)
 }
 
-func (c *leaseController) updated(answer *api.Response, err error) {
-	orEnsure := c.orEnsure
+func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
+	fallBackToEnsure := c.fallBackToEnsure
 	if err == nil {
-		c.written(answer)
+		c.onWritten(answer)
 		return
 	}
-	c.kl.process.Failed()
+	c.kl.process.RecordFailure()
 	c.kl.logError("Failed to update lease", err)
 	c.tries++
 	switch {
 	case c.tries < maxUpdateRetries && api.IsConflict(err):
-		c.reread(orEnsure)
+		c.reread(fallBackToEnsure)
 	case c.tries < maxUpdateRetries:
 		c.kl.heartbeatFailed(c.tries - 1)
-		c.update(orEnsure)
-	case orEnsure:
+		c.update(fallBackToEnsure)
+	case fallBackToEnsure:
 		c.backoff = leaseBackoffInit
 		c.ensure()
 	default:
-		c.next()
+		c.scheduleNext()
 	}
 }
 
@@ -112,30 +112,30 @@ func (c *leaseController) updated(answer *api.Response, err error) {
 // because the server behind them may have died silently (onRepeatedHeartbeatFailure).
 func (kl *Kubelet) heartbeatFailed(try int) {
 	if try > 0 && kl.options.Release.ClosesConnections {
-		controlplane.CloseConnections(kl.heartbeat)
+		controlplane.CloseConnections(kl.heartbeatClient)
 	}
 }
 
 // Heartbeat returns when the API server last confirmed a Lease renewal or Node status update, or 0 if it has not since
 // the kubelet started.
-func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.renewed, kl.node.lastReport) }
+func (kl *Kubelet) Heartbeat() sim.Time { return max(kl.lease.lastRenewed, kl.node.lastReport) }
 
 // NodeName returns the name of the Node that the kubelet reports for.
 func (kl *Kubelet) NodeName() string { return kl.config.nodeName }
 
 // reread fetches the Lease after an update conflict, and retries the update.
-func (c *leaseController) reread(orEnsure bool) {
+func (c *leaseController) reread(fallBackToEnsure bool) {
 	c.get(func(lease *coordinationv1.Lease, err error) {
 		if err == nil {
 			c.latest = lease
 		}
-		c.update(orEnsure)
+		c.update(fallBackToEnsure)
 	})
 }
 
 func (c *leaseController) get(done func(*coordinationv1.Lease, error)) {
-	c.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Leases, Namespace: nodeLeaseNamespace,
-		Name: c.kl.config.nodeName, Within: c.timeout}, func(answer *api.Response, err error) {
+	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Leases, Namespace: nodeLeaseNamespace,
+		Name: c.kl.config.nodeName, Timeout: c.timeout}, func(answer *api.Response, err error) {
 		if err != nil {
 			done(nil, err)
 			return
@@ -160,7 +160,7 @@ func (c *leaseController) ensure() {
 }
 
 func (c *leaseController) ensureLater(err error) {
-	c.kl.process.Failed()
+	c.kl.process.RecordFailure()
 	c.backoff = min(2*c.backoff, leaseBackoffMax)
 	c.kl.logError("Failed to ensure lease exists, will retry", err, "interval", c.backoff.String())
 	c.kl.scope.After(c.backoff, "ensure lease", c.ensure)
@@ -169,10 +169,10 @@ func (c *leaseController) ensureLater(err error) {
 // create creates the Lease with the Node as its owner. If the Node cannot be read, creation is left to the next sync
 // (pkg/kubelet/util/nodelease.go).
 func (c *leaseController) create() {
-	c.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: c.kl.config.nodeName, Within: c.timeout},
+	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: c.kl.config.nodeName, Timeout: c.timeout},
 		func(answer *api.Response, err error) {
 			if err != nil {
-				c.next()
+				c.scheduleNext()
 				return
 			}
 			c.createFor(answer.Object.(*corev1.Node))
@@ -187,17 +187,17 @@ func (c *leaseController) createFor(node *corev1.Node) {
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID}}},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: &node.Name, LeaseDurationSeconds: &seconds, RenewTime: &renewed},
 	}
-	c.kl.heartbeat.Start(&api.Request{Verb: api.Create, Resource: api.Leases, Namespace: nodeLeaseNamespace,
-		Name: lease.Name, Object: lease, Within: c.timeout}, func(answer *api.Response, err error) {
+	c.kl.heartbeatClient.Start(&api.Request{Verb: api.Create, Resource: api.Leases, Namespace: nodeLeaseNamespace,
+		Name: lease.Name, Object: lease, Timeout: c.timeout}, func(answer *api.Response, err error) {
 		if err != nil {
 			c.ensureLater(err)
 			return
 		}
-		c.written(answer)
+		c.onWritten(answer)
 	})
 }
 
-func (c *leaseController) written(answer *api.Response) {
-	c.latest, c.renewed = answer.Object.(*coordinationv1.Lease), c.kl.kernel.Now()
-	c.next()
+func (c *leaseController) onWritten(answer *api.Response) {
+	c.latest, c.lastRenewed = answer.Object.(*coordinationv1.Lease), c.kl.kernel.Now()
+	c.scheduleNext()
 }

@@ -27,36 +27,36 @@ const (
 	nodeStatusUpdateRetry = 5  // pkg/kubelet/kubelet.go
 	// nodeStatusComputeTime is the time needed to compute a status. An estimate that matters only when there is no pause
 	// between updates (--node-status-update-frequency=0s).
-	nodeStatusTakes      = 10 * time.Millisecond
-	registerBackoffInit  = 100 // in milliseconds (registerWithAPIServer)
-	registerBackoffMax   = 7 * time.Second
-	fastStatusPoll       = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
-	nodeReadyGracePeriod = 120 * time.Second      // pkg/kubelet/kubelet.go
+	nodeStatusComputeTime = 10 * time.Millisecond
+	registerBackoffInit   = 100 // in milliseconds (registerWithAPIServer)
+	registerBackoffMax    = 7 * time.Second
+	fastStatusPoll        = 100 * time.Millisecond // the poll interval of upstream's fastStatusUpdateOnce
+	nodeReadyGracePeriod  = 120 * time.Second      // pkg/kubelet/kubelet.go
 )
 
-var errRetries = errors.New("update node status exceeds retry count")
+var errTooManyRetries = errors.New("update node status exceeds retry count")
 
 // nodeStatus registers the Node and posts its status.
 type nodeStatus struct {
-	kl         *Kubelet
-	random     *sim.Stream
-	registered bool
-	seen       *corev1.Node // the Node as last seen by the watch
-	known      bool         // the watch has delivered the Node at least once
-	checked    *corev1.Node // the cached Node that was last found to need no update
-	checkedFor string       // the not-ready message at the time of that check
-	lastReport sim.Time
-	delay      time.Duration // random offset added to the next periodic report of an unchanged status
-	reported   bool
-	posting    bool
-	looping    bool // the in-flight update belongs to the periodic loop, which is rescheduled afterward
-	late       bool // a periodic update became due while another update was in flight
-	rebooted   bool
-	cordoned   bool                   // spec.unschedulable as of the last recorded Event
-	storage    string                 // the storage error that keeps the node from being ready; "" if there is none
-	full       bool                   // the DiskPressure state as last reported
-	ready      corev1.ConditionStatus // the status of the Ready condition as last written
-	backoff    time.Duration
+	kl                 *Kubelet
+	random             *sim.Stream
+	registered         bool
+	cachedNode         *corev1.Node // the Node as last seen by the watch
+	nodeSeen           bool         // the watch has delivered the Node at least once
+	lastChecked        *corev1.Node // the cached Node that was last found to need no update
+	lastCheckedMessage string       // the not-ready message at the time of that check
+	lastReport         sim.Time
+	reportJitter       time.Duration // random offset added to the next periodic report of an unchanged status
+	reported           bool
+	updateInFlight     bool
+	isPeriodicUpdate   bool // the in-flight update belongs to the periodic loop, which is rescheduled afterward
+	periodicUpdateDue  bool // a periodic update became due while another update was in flight
+	rebooted           bool
+	cordoned           bool                   // spec.unschedulable as of the last recorded Event
+	storageError       string                 // the storage error that keeps the node from being ready; "" if there is none
+	hasDiskPressure    bool                   // the DiskPressure state as last reported
+	ready              corev1.ConditionStatus // the status of the Ready condition as last written
+	backoff            time.Duration
 
 	// Values that are fixed while the kubelet runs. They are compared with the Node's and copied into updates.
 	info                  corev1.NodeSystemInfo
@@ -135,21 +135,21 @@ func (n *nodeStatus) start() {
 }
 
 // cached returns the Node from the kubelet's watch, or nil if there is none.
-func (n *nodeStatus) cached() *corev1.Node { return n.seen }
+func (n *nodeStatus) cached() *corev1.Node { return n.cachedNode }
 
 // watch registers the informer handlers that track the Node.
 func (n *nodeStatus) watch(nodes *controlplane.Informer[*corev1.Node]) {
 	nodes.Handle(controlplane.Handler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
-			n.seen = node
-			if !n.known && n.kl.options.Release.Minor >= 33 {
-				n.known = true
-				due := nextTick(n.kl.loop, n.kl.kernel.Now(), fastStatusPoll)
-				n.kl.scope.At(due, "static pods", func() { n.kl.scope.Go("static pods", n.kl.mirrorAll) })
+			n.cachedNode = node
+			if !n.nodeSeen && n.kl.options.Release.Minor >= 33 {
+				n.nodeSeen = true
+				due := nextTick(n.kl.loopStart, n.kl.kernel.Now(), fastStatusPoll)
+				n.kl.scope.At(due, "static pods", func() { n.kl.scope.Go("static pods", n.kl.createMirrorPods) })
 			}
 		},
-		OnUpdate: func(_, node *corev1.Node) { n.seen = node },
-		OnDelete: func(*corev1.Node, bool) { n.seen = nil },
+		OnUpdate: func(_, node *corev1.Node) { n.cachedNode = node },
+		OnDelete: func(*corev1.Node, bool) { n.cachedNode = nil },
 	})
 }
 
@@ -162,8 +162,8 @@ func (n *nodeStatus) register() {
 			case err == nil:
 				n.kl.scope.Emit(sim.Event{Level: sim.Story, Reason: "RegisteredNode", Object: "node/" + n.kl.config.nodeName,
 					Message: "the kubelet registered its node"})
-				n.withoutCSINode()
-				n.registeredNow()
+				n.waitForCSINode()
+				n.onRegistered()
 			case api.IsAlreadyExists(err):
 				n.reconcileExisting()
 			default:
@@ -178,10 +178,10 @@ const noCSINode = "CSINode is not yet initialized"
 
 // waitForCSINode keeps the node NotReady until the CSINode is created. Upstream retries that with its own backoff,
 // which took 0.26s (truth/kubelet 07); the spread around that value is an estimate.
-func (n *nodeStatus) withoutCSINode() {
-	n.storage = noCSINode
+func (n *nodeStatus) waitForCSINode() {
+	n.storageError = noCSINode
 	takes := n.random.Between(100*time.Millisecond, 300*time.Millisecond)
-	n.kl.scope.After(takes, "CSINode", func() { n.storage = "" })
+	n.kl.scope.After(takes, "CSINode", func() { n.storageError = "" })
 }
 
 func (n *nodeStatus) registerLater(err error) {
@@ -211,7 +211,7 @@ func (n *nodeStatus) reconcileExisting() {
 				}
 			}
 			if !changed {
-				n.registeredNow()
+				n.onRegistered()
 				return
 			}
 			n.kl.client.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Name: node.Name, Object: node},
@@ -220,81 +220,81 @@ func (n *nodeStatus) reconcileExisting() {
 						n.registerLater(err)
 						return
 					}
-					n.registeredNow()
+					n.onRegistered()
 				})
 		})
 }
 
 // onRegistered posts the status immediately after registration, and again as soon as the node becomes ready.
-func (n *nodeStatus) registeredNow() {
+func (n *nodeStatus) onRegistered() {
 	n.registered = true
 	n.Run()
-	n.fast()
+	n.fastStatusUpdate()
 }
 
 // fastStatusUpdate posts the status as soon as the node is ready, instead of up to 10 seconds later
 // (fastStatusUpdateOnce).
-func (n *nodeStatus) fast() {
-	if n.ready == corev1.ConditionTrue || n.kl.kernel.Now().Sub(n.kl.loop) > nodeReadyGracePeriod {
+func (n *nodeStatus) fastStatusUpdate() {
+	if n.ready == corev1.ConditionTrue || n.kl.kernel.Now().Sub(n.kl.loopStart) > nodeReadyGracePeriod {
 		return
 	}
 	if node := n.cached(); node != nil && conditionOf(node, corev1.NodeReady) == corev1.ConditionTrue {
 		return
 	}
-	if n.problem() == "" && !n.posting {
+	if n.notReadyMessage() == "" && !n.updateInFlight {
 		n.update()
 	}
-	n.kl.scope.After(fastStatusPoll, "fast node status", n.fast)
+	n.kl.scope.After(fastStatusPoll, "fast node status", n.fastStatusUpdate)
 }
 
 // Run performs the periodic status update (syncNodeStatus). It runs 10 seconds after the previous one finished.
 func (n *nodeStatus) Run() {
-	if n.posting {
-		n.late = true
+	if n.updateInFlight {
+		n.periodicUpdateDue = true
 		return
 	}
-	n.looping = true
+	n.isPeriodicUpdate = true
 	n.update()
 }
 
 // finishUpdate completes a status update and schedules the next periodic one.
-func (n *nodeStatus) done() {
-	n.posting = false
-	if n.looping {
-		n.looping = false
-		pause := max(n.kl.config.statusUpdate, nodeStatusTakes)
+func (n *nodeStatus) finishUpdate() {
+	n.updateInFlight = false
+	if n.isPeriodicUpdate {
+		n.isPeriodicUpdate = false
+		pause := max(n.kl.config.statusUpdateFrequency, nodeStatusComputeTime)
 		n.kl.scope.AfterRun(n.random.Jitter(pause, nodeStatusJitter), "node status", n)
 	}
-	if n.late {
-		n.late = false
+	if n.periodicUpdateDue {
+		n.periodicUpdateDue = false
 		n.Run()
 	}
 }
 
 // update brings the Node's status up to date. A hanging runtime blocks it (nodestatus.VersionInfo).
 func (n *nodeStatus) update() {
-	n.posting = true
+	n.updateInFlight = true
 	if up, _ := n.kl.runtime.Up(); up {
-		n.tellRuntimeVersion(containerd.Version)
-		n.try()
+		n.setRuntimeVersion(containerd.Version)
+		n.firstAttempt()
 		return
 	}
 	n.kl.scope.Go("node status", func(p *sim.Proc) {
 		if n.kl.runtime.Version(p) != nil {
-			n.tellRuntimeVersion("Unknown")
+			n.setRuntimeVersion("Unknown")
 		}
-		n.try()
+		n.firstAttempt()
 	})
 }
 
-func (n *nodeStatus) tellRuntimeVersion(version string) {
+func (n *nodeStatus) setRuntimeVersion(version string) {
 	if text := "containerd://" + version; n.info.ContainerRuntimeVersion != text {
-		n.info.ContainerRuntimeVersion, n.checked = text, nil
+		n.info.ContainerRuntimeVersion, n.lastChecked = text, nil
 	}
 }
 
 // firstAttempt tries the update against the cached Node. Later attempts read the Node from the API server.
-func (n *nodeStatus) try() {
+func (n *nodeStatus) firstAttempt() {
 	if node := n.cached(); node != nil {
 		n.tryUpdate(node, 0)
 		return
@@ -302,7 +302,7 @@ func (n *nodeStatus) try() {
 	n.retry(1)
 }
 
-func (n *nodeStatus) failed(try int, err error) {
+func (n *nodeStatus) onAttemptFailed(try int, err error) {
 	n.kl.logError("Error updating node status, will retry", err)
 	n.kl.heartbeatFailed(try)
 	n.retry(try + 1)
@@ -310,15 +310,15 @@ func (n *nodeStatus) failed(try int, err error) {
 
 func (n *nodeStatus) retry(try int) {
 	if try >= nodeStatusUpdateRetry {
-		n.kl.logError("Unable to update node status", errRetries)
-		n.done()
+		n.kl.logError("Unable to update node status", errTooManyRetries)
+		n.finishUpdate()
 		return
 	}
-	n.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
-		Within: heartbeatTimeout},
+	n.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+		Timeout: heartbeatTimeout},
 		func(answer *api.Response, err error) {
 			if err != nil {
-				n.failed(try, fmt.Errorf("error getting node %q: %w", n.kl.config.nodeName, err))
+				n.onAttemptFailed(try, fmt.Errorf("error getting node %q: %w", n.kl.config.nodeName, err))
 				return
 			}
 			n.tryUpdate(answer.Object.(*corev1.Node), try)
@@ -326,64 +326,64 @@ func (n *nodeStatus) retry(try int) {
 }
 
 func (n *nodeStatus) tryUpdate(current *corev1.Node, try int) {
-	if full := n.kl.eviction.diskPressure(); full != n.full {
-		n.full, n.checked = full, nil
+	if full := n.kl.eviction.diskPressure(); full != n.hasDiskPressure {
+		n.hasDiskPressure, n.lastChecked = full, nil
 		n.kl.kernel.Because(n.kl.eviction.cause)
 	}
-	due := !n.reported || n.kl.kernel.Now().Sub(n.lastReport) >= n.kl.config.statusReport+n.delay
-	problem := n.problem()
-	if current == n.checked && problem == n.checkedFor && !due {
-		n.done()
+	due := !n.reported || n.kl.kernel.Now().Sub(n.lastReport) >= n.kl.config.statusReportFrequency+n.reportJitter
+	problem := n.notReadyMessage()
+	if current == n.lastChecked && problem == n.lastCheckedMessage && !due {
+		n.finishUpdate()
 		return
 	}
 	status, changed := n.compute(current, problem)
 	if !changed && !due {
-		n.checked, n.checkedFor = current, problem
-		n.done()
+		n.lastChecked, n.lastCheckedMessage = current, problem
+		n.finishUpdate()
 		return
 	}
 	node := *current
 	node.Status = *status
-	n.kl.heartbeat.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
-		Object: &node, Within: heartbeatTimeout}, func(answer *api.Response, err error) {
-		n.written(&write{current, status, try, changed}, answer, err)
+	n.kl.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+		Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
+		n.onWriteResponse(&statusWrite{current, status, try, changed}, answer, err)
 	})
 }
 
 // statusWrite is an attempted status update, with the version of the Node that it was computed from.
-type write struct {
-	over    *corev1.Node
+type statusWrite struct {
+	base    *corev1.Node
 	status  *corev1.NodeStatus
-	try     int
+	attempt int
 	changed bool
 }
 
 // onWriteResponse handles the response to a status write. The real kubelet sends a patch, so a conflict is handled by
 // reading the Node again and applying the same difference to it.
-func (n *nodeStatus) written(w *write, answer *api.Response, err error) {
+func (n *nodeStatus) onWriteResponse(w *statusWrite, answer *api.Response, err error) {
 	switch {
 	case err == nil:
-		n.posted(answer.Object.(*corev1.Node), w.changed)
+		n.onPosted(answer.Object.(*corev1.Node), w.changed)
 	case api.IsConflict(err):
-		n.kl.heartbeat.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
-			Within: heartbeatTimeout}, func(answer *api.Response, err error) {
+		n.kl.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kl.config.nodeName,
+			Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
 			if err != nil {
-				n.failed(w.try, err)
+				n.onAttemptFailed(w.attempt, err)
 				return
 			}
 			node := *answer.Object.(*corev1.Node)
-			node.Status = *patched(&node.Status, &w.over.Status, w.status)
-			n.kl.heartbeat.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
-				Object: &node, Within: heartbeatTimeout}, func(answer *api.Response, err error) { n.written(w, answer, err) })
+			node.Status = *applyStatusPatch(&node.Status, &w.base.Status, w.status)
+			n.kl.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
+				Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) { n.onWriteResponse(w, answer, err) })
 		})
 	default:
-		n.failed(w.try, fmt.Errorf("failed to patch status for node %q: %w", n.kl.config.nodeName, err))
+		n.onAttemptFailed(w.attempt, fmt.Errorf("failed to patch status for node %q: %w", n.kl.config.nodeName, err))
 	}
 }
 
 // applyStatusPatch applies the difference between was and want to now. A condition that the kubelet did not change only
 // gets a new heartbeat time, and keeps any changes made by other writers.
-func patched(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
+func applyStatusPatch(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 	status := new(corev1.NodeStatus)
 	*status = *want
 	status.Conditions = slices.Clone(want.Conditions)
@@ -400,14 +400,14 @@ func patched(now, was, want *corev1.NodeStatus) *corev1.NodeStatus {
 	return status
 }
 
-func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
+func (n *nodeStatus) onPosted(node *corev1.Node, changed bool) {
 	first := !n.reported
 	n.reported = true
 	n.lastReport = n.kl.kernel.Now()
-	n.delay = 0
+	n.reportJitter = 0
 	if changed || first {
 		// Jitter of -50% to +50% of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).
-		n.delay = n.random.Between(-n.kl.config.statusReport/2, n.kl.config.statusReport/2)
+		n.reportJitter = n.random.Between(-n.kl.config.statusReportFrequency/2, n.kl.config.statusReportFrequency/2)
 	}
 	ready := conditionOf(node, corev1.NodeReady)
 	if ready == corev1.ConditionTrue && n.ready != ready {
@@ -415,7 +415,7 @@ func (n *nodeStatus) posted(node *corev1.Node, changed bool) {
 			Message: "kubelet is posting ready status"})
 	}
 	n.ready = ready
-	n.done()
+	n.finishUpdate()
 }
 
 // initialNode returns the Node object that the kubelet registers, like the upstream function of the same name.

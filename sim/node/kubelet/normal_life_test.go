@@ -15,15 +15,15 @@ import (
 )
 
 // expectedState is one expected entry in a pod's history: a time window in seconds and the pod's description.
-type line struct {
+type expectedState struct {
 	from, to float64
 	text     string
 }
 
 // requireHistory compares a pod's history with the states recorded from a real kubelet.
-func (b *bench) requireLife(name string, since sim.Time, want ...line) {
+func (b *fixture) requireHistory(name string, since sim.Time, want ...expectedState) {
 	b.t.Helper()
-	got := b.life(name, since)
+	got := b.podHistory(name, since)
 	all := strings.Join(got, "\n")
 	require.Len(b.t, got, len(want), all)
 	for i, w := range want {
@@ -37,30 +37,30 @@ func (b *bench) requireLife(name string, since sim.Time, want ...line) {
 }
 
 const (
-	creating = "Pending Initialized PodScheduled c#0:ContainerCreating"
-	sandbox  = "Pending PodReadyToStartContainers Initialized PodScheduled c#0:ContainerCreating"
-	runs     = "Running PodReadyToStartContainers Initialized Ready ContainersReady PodScheduled "
-	unready  = "Running PodReadyToStartContainers Initialized PodScheduled "
+	stateCreating     = "Pending Initialized PodScheduled c#0:ContainerCreating"
+	stateSandboxReady = "Pending PodReadyToStartContainers Initialized PodScheduled c#0:ContainerCreating"
+	stateReady        = "Running PodReadyToStartContainers Initialized Ready ContainersReady PodScheduled "
+	stateNotReady     = "Running PodReadyToStartContainers Initialized PodScheduled "
 )
 
 // Recorded in truth/kubelet 01: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
 func TestPodIsReadyHalfASecondAfterItWasBound(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	at := b.kernel.Now()
 	b.put(testPod("a", "", ""))
 	b.put(testPod("pull", "", "pulls=1s"))
 	b.run(5 * time.Second)
-	b.requireLife("a", at, line{0, 0, "Pending"}, line{0, 0.05, creating}, line{0.3, 0.35, sandbox},
-		line{0.36, 0.5, runs + "c#0:running"})
-	b.requireLife("pull", at, line{0, 0, "Pending"}, line{0, 0.05, creating}, line{0.3, 0.35, sandbox},
-		line{1.36, 1.9, runs + "c#0:running"})
-	assert.Equal(t, []string{"Pulling", "Pulled", "Created", "Started"}, b.events("pod/default/pull"))
+	b.requireHistory("a", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
+		expectedState{0.36, 0.5, stateReady + "c#0:running"})
+	b.requireHistory("pull", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
+		expectedState{1.36, 1.9, stateReady + "c#0:running"})
+	assert.Equal(t, []string{"Pulling", "Pulled", "Created", "Started"}, b.eventReasons("pod/default/pull"))
 	assert.NotEmpty(t, b.pod("a").Status.PodIP)
 }
 
 func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	pod := testPod("two", "", "")
 	first := pod.Spec.Containers[0]
@@ -70,19 +70,19 @@ func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
 	b.put(pod)
 	b.run(10 * time.Second)
 	ready := "PodReadyToStartContainers "
-	b.requireLife("two", at, line{0, 0, "Pending"},
-		line{0, 0.05, "Pending PodScheduled i#0:PodInitializing c#0:PodInitializing"},
-		line{0.3, 0.35, "Pending " + ready + "PodScheduled i#0:PodInitializing c#0:PodInitializing"},
-		line{0.36, 0.5, "Pending " + ready + "PodScheduled i#0:running c#0:PodInitializing"},
-		line{2.36, 3.5, "Pending " + ready + "Initialized PodScheduled i#0:exited-0-Completed c#0:PodInitializing"},
-		line{2.4, 3.6,
+	b.requireHistory("two", at, expectedState{0, 0, "Pending"},
+		expectedState{0, 0.05, "Pending PodScheduled i#0:PodInitializing c#0:PodInitializing"},
+		expectedState{0.3, 0.35, "Pending " + ready + "PodScheduled i#0:PodInitializing c#0:PodInitializing"},
+		expectedState{0.36, 0.5, "Pending " + ready + "PodScheduled i#0:running c#0:PodInitializing"},
+		expectedState{2.36, 3.5, "Pending " + ready + "Initialized PodScheduled i#0:exited-0-Completed c#0:PodInitializing"},
+		expectedState{2.4, 3.6,
 			"Running " + ready + "Initialized Ready ContainersReady PodScheduled i#0:exited-0-Completed c#0:running"})
 }
 
 // Recorded in truth/kubelet 01: SIGTERM is sent immediately, the exit is posted when it happens, and the object is
 // deleted within a second after that.
-func TestDeletedPodGoesWithinASecondOfItsLastContainer(t *testing.T) {
-	b := newBench(t, 1)
+func TestPodIsDeletedWithinASecondOfLastContainerExit(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	b.put(testPod("stop2", "", "stops=2s"))
 	b.put(testPod("ignore", "sleep 3600", ""))
@@ -96,15 +96,15 @@ func TestDeletedPodGoesWithinASecondOfItsLastContainer(t *testing.T) {
 	b.server.delete(b.pod("grace1"), &one, nil)
 	b.server.delete(b.pod("force"), &zero, nil)
 	b.run(40 * time.Second)
-	b.requireLife("stop2", at, line{0, 0, runs + "c#0:running deleting(30)"},
-		line{2, 2.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(30)"},
-		line{2.1, 3.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(0)"}, line{2.1, 3.1, "gone"})
-	b.requireLife("ignore", at, line{0, 0, runs + "c#0:running deleting(30)"},
-		line{30, 30.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(30)"},
-		line{30, 31.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, line{30, 31.1, "gone"})
-	b.requireLife("grace1", at, line{0, 0, runs + "c#0:running deleting(1)"},
-		line{2, 2.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(1)"},
-		line{2, 3.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, line{2, 3.1, "gone"})
+	b.requireHistory("stop2", at, expectedState{0, 0, stateReady + "c#0:running deleting(30)"},
+		expectedState{2, 2.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(30)"},
+		expectedState{2.1, 3.1, "Succeeded Initialized PodScheduled c#0:exited-0-Completed deleting(0)"}, expectedState{2.1, 3.1, "gone"})
+	b.requireHistory("ignore", at, expectedState{0, 0, stateReady + "c#0:running deleting(30)"},
+		expectedState{30, 30.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(30)"},
+		expectedState{30, 31.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedState{30, 31.1, "gone"})
+	b.requireHistory("grace1", at, expectedState{0, 0, stateReady + "c#0:running deleting(1)"},
+		expectedState{2, 2.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(1)"},
+		expectedState{2, 3.1, "Failed Initialized PodScheduled c#0:exited-137-Error deleting(0)"}, expectedState{2, 3.1, "gone"})
 	for c := range b.runtime.Containers() {
 		assert.False(t, c.Running, c.Pod)
 	}
@@ -113,7 +113,7 @@ func TestDeletedPodGoesWithinASecondOfItsLastContainer(t *testing.T) {
 
 // Recorded in truth/kubelet 12b: a preStop hook uses up part of the grace period.
 func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	pod := testPod("hook", "", "stops=never")
 	grace := int64(10)
@@ -125,16 +125,16 @@ func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	at := b.kernel.Now()
 	b.server.delete(b.pod("hook"), nil, nil)
 	b.run(20 * time.Second)
-	c := b.life("hook", at)
+	c := b.podHistory("hook", at)
 	require.Len(t, c, 4)
 	assert.Regexp(t, `^10\.0\d Failed`, c[1])
 }
 
 // Recorded in truth/kubelet 01b: renewals are 10s apart, plus up to 4% jitter.
-func TestLeaseIsRenewedEveryTenSecondsAndALittle(t *testing.T) {
-	b := newBench(t, 1)
+func TestLeaseIsRenewedEveryTenSecondsWithJitter(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(30 * time.Minute)
-	times := b.leases(0)
+	times := b.leaseWriteTimes(0)
 	require.Greater(t, len(times), 170)
 	sum := 0.0
 	for i, at := range times[1:] {
@@ -148,7 +148,7 @@ func TestLeaseIsRenewedEveryTenSecondsAndALittle(t *testing.T) {
 
 // Recorded in truth/kubelet 01b: an unchanged status is posted every 305 to 306 seconds.
 func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(time.Minute)
 	assert.Equal(t, corev1.ConditionTrue, conditionOf(b.node(), corev1.NodeReady))
 	b.run(30 * time.Minute)
@@ -166,8 +166,8 @@ func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 	}
 }
 
-func TestCompletedPodsEndAsTheirPolicySays(t *testing.T) {
-	b := newBench(t, 1)
+func TestCompletedPodPhaseFollowsRestartPolicy(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	never := testPod("never", "sleep 1; exit 1", "")
 	never.Spec.RestartPolicy = corev1.RestartPolicyNever
@@ -177,8 +177,8 @@ func TestCompletedPodsEndAsTheirPolicySays(t *testing.T) {
 	b.put(onFailure)
 	at := b.kernel.Now()
 	b.run(10 * time.Second)
-	b.requireLife("never", at, line{0, 0, "Pending"}, line{0, 0.1, creating}, line{0.3, 0.4, sandbox},
-		line{0.36, 0.5, runs + "c#0:running"}, line{1.4, 2.5, unready + "c#0:exited-1-Error"},
-		line{1.4, 3.5, "Failed Initialized PodScheduled c#0:exited-1-Error"})
+	b.requireHistory("never", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.1, stateCreating}, expectedState{0.3, 0.4, stateSandboxReady},
+		expectedState{0.36, 0.5, stateReady + "c#0:running"}, expectedState{1.4, 2.5, stateNotReady + "c#0:exited-1-Error"},
+		expectedState{1.4, 3.5, "Failed Initialized PodScheduled c#0:exited-1-Error"})
 	assert.Equal(t, corev1.PodSucceeded, b.pod("onfailure").Status.Phase)
 }

@@ -17,7 +17,7 @@ import (
 
 // stopAPIServerFor stops the API server for d. As with the proxy used for the recordings, connections are reset and new
 // ones refused.
-func (b *bench) refuse(d time.Duration) {
+func (b *fixture) stopAPIServerFor(d time.Duration) {
 	b.server.process.Exit(137, "fault")
 	b.run(d)
 	b.startServer()
@@ -25,14 +25,14 @@ func (b *bench) refuse(d time.Duration) {
 
 // markNodeUnknown does what the node lifecycle controller does to an unresponsive node: it marks the Node Unknown and
 // its pods not ready.
-func (b *bench) nodeUnknown() {
+func (b *fixture) markNodeUnknown() {
 	node := b.node().DeepCopy()
 	for i := range node.Status.Conditions {
 		node.Status.Conditions[i].Status = corev1.ConditionUnknown
 		node.Status.Conditions[i].Reason = "NodeStatusUnknown"
 	}
 	b.server.put(node, nil)
-	for _, obj := range b.server.of(api.Pods) { // any order: each pod is updated independently
+	for _, obj := range b.server.objectsOf(api.Pods) { // any order: each pod is updated independently
 		pod := obj.(*corev1.Pod).DeepCopy()
 		for i := range pod.Status.Conditions {
 			if pod.Status.Conditions[i].Type == corev1.PodReady {
@@ -44,7 +44,7 @@ func (b *bench) nodeUnknown() {
 }
 
 // secondsUntilReady returns how many seconds after t the Node and pod "a" became Ready.
-func (b *bench) readyAgain(t sim.Time) (node, pod float64) {
+func (b *fixture) secondsUntilReady(t sim.Time) (node, pod float64) {
 	for _, w := range b.server.writes {
 		if w.at < t || w.request == nil {
 			continue
@@ -55,7 +55,7 @@ func (b *bench) readyAgain(t sim.Time) (node, pod float64) {
 				node = w.at.Sub(t).Seconds()
 			}
 		case *corev1.Pod:
-			if pod == 0 && obj.Name == "a" && strings.HasPrefix(describe(obj), runs) {
+			if pod == 0 && obj.Name == "a" && strings.HasPrefix(describePod(obj), stateReady) {
 				pod = w.at.Sub(t).Seconds()
 			}
 		}
@@ -63,8 +63,8 @@ func (b *bench) readyAgain(t sim.Time) (node, pod float64) {
 	return node, pod
 }
 
-func startOutage(t *testing.T, seed uint64) *bench {
-	b := newBench(t, seed)
+func newFixtureWithPod(t *testing.T, seed uint64) *fixture {
+	b := newFixture(t, seed)
 	b.run(5 * time.Second)
 	b.put(testPod("a", "", ""))
 	b.run(time.Minute + time.Duration(seed)*1700*time.Millisecond)
@@ -72,36 +72,36 @@ func startOutage(t *testing.T, seed uint64) *bench {
 }
 
 // Recorded in truth/kubelet 03a: the Lease is renewed within 7s of the outage's end, and nothing else is posted.
-func TestThirtySecondsOfRefusalCostNoMoreThanALease(t *testing.T) {
+func TestShortAPIOutageOnlyDelaysLeaseRenewal(t *testing.T) {
 	for seed := range uint64(8) {
-		b := startOutage(t, seed)
-		b.refuse(30 * time.Second)
+		b := newFixtureWithPod(t, seed)
+		b.stopAPIServerFor(30 * time.Second)
 		healed := b.kernel.Now()
 		b.run(20 * time.Second)
-		leases := b.leases(healed)
+		leases := b.leaseWriteTimes(healed)
 		require.NotEmpty(t, leases)
 		assert.LessOrEqual(t, leases[0], 7.1)
-		assert.Len(t, b.life("a", healed), 0)
+		assert.Len(t, b.podHistory("a", healed), 0)
 	}
 }
 
 // Recorded in truth/kubelet 03b and 03d: after the API server returns, the Lease is renewed in 0.1 to 7.0s. Ready=True
 // follows in 10 to 49s, at the first tick after the kubelet sees Unknown. A container that crashed during the outage
 // has been restarted.
-func TestReadyComesWhenTheUnknownWasSeen(t *testing.T) {
+func TestNodeBecomesReadyAfterKubeletSeesUnknown(t *testing.T) {
 	for seed := range uint64(12) {
-		b := startOutage(t, seed)
+		b := newFixtureWithPod(t, seed)
 		b.put(testPod("crash", "", "runs=80s exits=1"))
 		b.run(10 * time.Second)
 		b.server.process.Exit(137, "fault")
 		b.run(50 * time.Second)
-		b.nodeUnknown()
+		b.markNodeUnknown()
 		b.run(130 * time.Second)
 		b.startServer()
 		healed := b.kernel.Now()
 		b.run(2 * time.Minute)
-		assert.LessOrEqual(t, b.leases(healed)[0], 7.1)
-		node, pod := b.readyAgain(healed)
+		assert.LessOrEqual(t, b.leaseWriteTimes(healed)[0], 7.1)
+		node, pod := b.secondsUntilReady(healed)
 		require.NotZero(t, node)
 		assert.LessOrEqual(t, node, 72.0)
 		require.NotZero(t, pod)
@@ -116,57 +116,57 @@ var (
 	recordedReady = samples.Sample{31.18, 31.79, 49.44, 41.15, 24.79, 35.98, 11.48, 14.72}
 )
 
-func TestRecoveryFromAnOutageIsSpreadAsRecorded(t *testing.T) {
+func TestOutageRecoveryTimesMatchRecordings(t *testing.T) {
 	var leases, ready samples.Sample
 	for seed := range uint64(200) {
-		b := newBench(t, seed)
+		b := newFixture(t, seed)
 		b.run(3*time.Minute + time.Duration(seed)*1700*time.Millisecond)
 		b.server.process.Exit(137, "fault")
 		b.run(47 * time.Second)
-		b.nodeUnknown()
+		b.markNodeUnknown()
 		b.run(53 * time.Second)
 		b.startServer()
 		healed := b.kernel.Now()
 		b.run(75 * time.Second)
-		node, _ := b.readyAgain(healed)
-		leases, ready = append(leases, b.leases(healed)[0]), append(ready, node)
+		node, _ := b.secondsUntilReady(healed)
+		leases, ready = append(leases, b.leaseWriteTimes(healed)[0]), append(ready, node)
 	}
-	assert.Greater(t, samples.Same(leases, recordedLease), 0.05, "median %.1f", leases.Quantile(0.5))
-	assert.Greater(t, samples.Same(ready, recordedReady), 0.05, "median %.1f", ready.Quantile(0.5))
+	assert.Greater(t, samples.TwoSampleKS(leases, recordedLease), 0.05, "median %.1f", leases.Quantile(0.5))
+	assert.Greater(t, samples.TwoSampleKS(ready, recordedReady), 0.05, "median %.1f", ready.Quantile(0.5))
 }
 
 // Recorded in truth/kubelet 03b and 03d (n5): a periodic status report patches only what the kubelet knows to have
 // changed, so it does not mark the Node Ready before the kubelet has seen Unknown.
 func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	for seed := range uint64(8) {
-		b := startOutage(t, seed)
+		b := newFixtureWithPod(t, seed)
 		b.kubelet.Signal(hardware.SIGSTOP)
 		b.run(time.Minute)
-		b.nodeUnknown()
+		b.markNodeUnknown()
 		b.run(9 * time.Minute)
 		b.kubelet.Signal(hardware.SIGCONT)
 		thawed := b.kernel.Now()
 		b.run(30 * time.Second)
-		node, _ := b.readyAgain(thawed)
+		node, _ := b.secondsUntilReady(thawed)
 		assert.True(t, node > 9.9 && node < 10.6, "%v", node)
 	}
 }
 
 // Recorded in truth/kubelet 04a: packets held up by a network partition are delivered when it heals.
-func TestCutOfThirtySecondsHealsAtOnce(t *testing.T) {
-	b := startOutage(t, 3)
+func TestLeaseRecoversImmediatelyAfterShortPartition(t *testing.T) {
+	b := newFixtureWithPod(t, 3)
 	b.dc.Isolate(b.machine)
 	b.run(30 * time.Second)
 	b.dc.Heal()
 	healed := b.kernel.Now()
 	b.run(20 * time.Second)
-	assert.LessOrEqual(t, b.leases(healed)[0], 1.1)
+	assert.LessOrEqual(t, b.leaseWriteTimes(healed)[0], 1.1)
 }
 
 // Recorded in truth/kubelet 09: a force-deleted pod's container runs until the pod watch recovers, and then gets 2s to
 // exit. A graceful deletion that is seen late still gets its full grace period.
-func TestDeletionsLearntLate(t *testing.T) {
-	b := startOutage(t, 1)
+func TestDeletionsDuringOutageAreAppliedAfterward(t *testing.T) {
+	b := newFixtureWithPod(t, 1)
 	b.put(testPod("forced", "", "stops=never"))
 	graceful := testPod("graceful", "", "stops=never")
 	grace := int64(20)
@@ -202,9 +202,9 @@ func TestDeletionsLearntLate(t *testing.T) {
 // Recorded in truth/kubelet 07: a deleted Node is recreated only when the kubelet restarts. Its Lease follows one
 // renewal interval later.
 func TestDeletedNodeComesBackOnlyWithANewKubelet(t *testing.T) {
-	b := startOutage(t, 1)
-	b.server.gone(b.node(), &api.Request{})
-	b.server.gone(b.server.of(api.Leases)[api.Key{Namespace: nodeLeaseNamespace, Name: testNode}], &api.Request{})
+	b := newFixtureWithPod(t, 1)
+	b.server.deleteNow(b.node(), &api.Request{})
+	b.server.deleteNow(b.server.objectsOf(api.Leases)[api.Key{Namespace: nodeLeaseNamespace, Name: testNode}], &api.Request{})
 	b.run(4 * time.Minute)
 	assert.Nil(t, b.node())
 	b.kubelet.Exit(137, "fault")
@@ -212,6 +212,6 @@ func TestDeletedNodeComesBackOnlyWithANewKubelet(t *testing.T) {
 	restarted := b.kernel.Now()
 	b.run(30 * time.Second)
 	require.NotNil(t, b.node())
-	node, _ := b.readyAgain(restarted)
+	node, _ := b.secondsUntilReady(restarted)
 	assert.LessOrEqual(t, node, 1.0)
 }

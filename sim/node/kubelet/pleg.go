@@ -17,7 +17,7 @@ import (
 // relists that would find a change are scheduled. Leaves out: evented PLEG.
 
 // relistQueue holds the pods that have changed since PLEG's last relist.
-type relists struct {
+type relistQueue struct {
 	pending []types.UID
 	timer   sim.Timer
 }
@@ -26,9 +26,9 @@ type relists struct {
 func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	w := kl.workers.get(uid)
 	if w != nil {
-		w.changes++
+		w.runtimeChanges++
 		w.dirty = true
-		w.rouse()
+		w.wake()
 	}
 	r := &kl.relists
 	for _, waiting := range r.pending {
@@ -38,7 +38,7 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 	}
 	r.pending = append(r.pending, uid)
 	if !r.timer.Pending() {
-		due := nextTick(kl.loop, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
+		due := nextTick(kl.loopStart, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
 		r.timer = kl.scope.At(due, "PLEG", kl.relist)
 	}
 }
@@ -55,17 +55,17 @@ func (kl *Kubelet) relist() {
 	for _, uid := range pending {
 		w := kl.workers.get(uid)
 		if w == nil {
-			kl.housekeepingSoon()
+			kl.scheduleHousekeeping()
 			continue
 		}
-		kl.lookedAt(w)
+		kl.dispatchPLEGEvents(w)
 	}
 }
 
 // relistPod relists one pod immediately, as requested by a sync that changed something (RequestPodRelist).
 func (kl *Kubelet) relistPod(w *podWorker) {
-	w.fresh = true
-	kl.lookedAt(w)
+	w.relisted = true
+	kl.dispatchPLEGEvents(w)
 	r := &kl.relists // remove the pod from the queue, because the next relist would find nothing new
 	if i := slices.Index(r.pending, w.uid); i >= 0 && r.timer.Pending() {
 		r.pending = slices.Delete(r.pending, i, i+1)
@@ -75,26 +75,26 @@ func (kl *Kubelet) relistPod(w *podWorker) {
 	}
 }
 
-func (kl *Kubelet) lookedAt(w *podWorker) {
-	if w.changes == w.seen {
+func (kl *Kubelet) dispatchPLEGEvents(w *podWorker) {
+	if w.runtimeChanges == w.seenChanges {
 		return
 	}
-	events := w.changes - w.seen
-	w.seen = w.changes
-	pod := w.wanted()
+	events := w.runtimeChanges - w.seenChanges
+	w.seenChanges = w.runtimeChanges
+	pod := w.desiredPod()
 	if pod == nil {
 		return
 	}
 	if exit := kl.lastExit(w.uid); exit != 0 {
 		kl.kernel.Because(exit)
 	}
-	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.known.mirrorOf(pod)})
+	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 	if events > 1 {
 		// Each PLEG event triggers its own sync. The second one finds the worker busy, and waits for the relist after the
 		// first.
 		kl.scope.After(time.Millisecond, "PLEG", func() {
-			if current := kl.known.get(w.uid); current != nil && kl.workers.get(w.uid) == w && !w.terminating {
-				kl.workers.update(updateOptions{kind: syncSync, pod: current, mirror: kl.known.mirrorOf(current)})
+			if current := kl.podManager.get(w.uid); current != nil && kl.workers.get(w.uid) == w && !w.terminating {
+				kl.workers.update(updateOptions{kind: syncSync, pod: current, mirror: kl.podManager.mirrorOf(current)})
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func (kl *Kubelet) lastExit(uid types.UID) sim.EventID {
 	if err != nil || len(status.Containers) == 0 || status.Containers[0].State != containerd.Exited {
 		return 0
 	}
-	return status.Containers[0].Exit
+	return status.Containers[0].ExitEvent
 }
 
 // newerStatus waits until PLEG has relisted the pod since the worker's last sync, and returns the pod's runtime status
@@ -115,24 +115,24 @@ func (kl *Kubelet) newerStatus(p *sim.Proc, w *podWorker) (containerd.PodStatus,
 	for !p.Canceled() {
 		now := p.Now()
 		up, since := kl.runtime.Up()
-		kl.health.look()
-		seen := lastTick(kl.loop, now, relistPeriod)
-		looked := w.fresh || !w.synced && now >= kl.loop || w.synced && seen > w.lastSync && seen >= since
-		if up && looked && now >= kl.health.loopFrom {
+		kl.health.refresh()
+		seen := lastTick(kl.loopStart, now, relistPeriod)
+		looked := w.relisted || !w.synced && now >= kl.loopStart || w.synced && seen > w.lastSync && seen >= since
+		if up && looked && now >= kl.health.loopResumesAt {
 			return kl.runtime.Status(w.uid)
 		}
-		p.Sleep(nextTick(kl.loop, now.Add(time.Nanosecond), relistPeriod).Sub(now))
+		p.Sleep(nextTick(kl.loopStart, now.Add(time.Nanosecond), relistPeriod).Sub(now))
 	}
 	return containerd.PodStatus{}, sim.ErrCanceled
 }
 
 // scheduleHousekeeping schedules the next housekeeping tick, because there is something to clean up.
-func (kl *Kubelet) housekeepingSoon() {
-	if kl.clean.Pending() || !kl.running {
+func (kl *Kubelet) scheduleHousekeeping() {
+	if kl.housekeepingTimer.Pending() || !kl.running {
 		return
 	}
-	due := nextTick(kl.loop, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
-	kl.clean = kl.scope.At(due, "housekeeping", kl.housekeeping)
+	due := nextTick(kl.loopStart, kl.kernel.Now().Add(time.Nanosecond), housekeepingPeriod)
+	kl.housekeepingTimer = kl.scope.At(due, "housekeeping", kl.housekeeping)
 }
 
 // housekeeping cleans up orphaned workers, statuses, mirror pods and containers (HandlePodCleanups).
@@ -142,18 +142,18 @@ func (kl *Kubelet) housekeeping() {
 	}
 	again := false
 	for _, w := range append([]*podWorker(nil), kl.workers.order...) {
-		pod := w.wanted()
+		pod := w.desiredPod()
 		orphan := pod == nil
-		if !orphan && !w.restart {
+		if !orphan && !w.restartRequested {
 			continue
 		}
-		if kl.retire(w, orphan) {
+		if kl.removeTerminatedWorker(w, orphan) {
 			if orphan {
 				kl.status.forget(w.uid)
-				kl.crashes.forgetPod(w.uid)
+				kl.restartBackoff.forgetPod(w.uid)
 			}
-			if !orphan && w.restart {
-				kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.known.mirrorOf(pod)})
+			if !orphan && w.restartRequested {
+				kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 			}
 			continue
 		}
@@ -162,13 +162,13 @@ func (kl *Kubelet) housekeeping() {
 	kl.deleteOrphanedMirrors()
 	kl.killOrphans()
 	if again {
-		kl.housekeepingSoon()
+		kl.scheduleHousekeeping()
 	}
 }
 
 // removeTerminatedWorker removes a finished worker and reports whether it did. An orphaned pod's worker that is still
 // running is told to terminate, as in the upstream function of the same name.
-func (kl *Kubelet) retire(w *podWorker, orphan bool) bool {
+func (kl *Kubelet) removeTerminatedWorker(w *podWorker, orphan bool) bool {
 	if w.finished {
 		kl.workers.forget(w)
 		return true
@@ -176,20 +176,20 @@ func (kl *Kubelet) retire(w *podWorker, orphan bool) bool {
 	if !orphan {
 		return false
 	}
-	w.rouse()
+	w.wake()
 	switch {
-	case !w.started && !w.observed:
+	case !w.started && !w.observedInRuntime:
 		kl.workers.forget(w)
 		return true
 	case !w.terminating:
 		w.terminating = true
 		w.grace = w.effectiveGrace(&updateOptions{pod: w.pod})
 	}
-	if w.pending == nil && w.asked && !w.working {
+	if w.pending == nil && w.hasActiveUpdate && !w.working {
 		again := w.active
-		again.override, again.cause = &w.grace, kl.kernel.Cause()
+		again.graceOverride, again.cause = &w.grace, kl.kernel.Cause()
 		w.pending = &again
-		w.work()
+		w.ensureRunning()
 	}
 	return false
 }
@@ -198,27 +198,27 @@ func (kl *Kubelet) retire(w *podWorker, orphan bool) bool {
 // pods that a restarted kubelet has rejected, except in v1.22 to v1.26, where their containers keep running.
 func (kl *Kubelet) killOrphans() {
 	minor := kl.options.Release.Minor
-	sparesRefused := 22 <= minor && minor <= 26
+	keepsRejected := 22 <= minor && minor <= 26
 	pods, err := kl.runtime.Pods()
 	if err != nil {
-		kl.scope.After(housekeepingPeriod, "housekeeping", kl.housekeepingSoon)
+		kl.scope.After(housekeepingPeriod, "housekeeping", kl.scheduleHousekeeping)
 		return
 	}
 	for i := range pods {
 		pod := &pods[i]
-		if kl.workers.get(pod.UID) != nil || sparesRefused && kl.known.get(pod.UID) != nil {
+		if kl.workers.get(pod.UID) != nil || keepsRejected && kl.podManager.get(pod.UID) != nil {
 			continue
 		}
-		if !runsAnything(pod) {
+		if !isRunningInRuntime(pod) {
 			kl.scope.Go("garbage collection", func(p *sim.Proc) { kl.removeAll(p, pod.UID) })
 			continue
 		}
 		one := int64(1)
-		kl.workers.update(updateOptions{kind: syncKill, orphan: pod, override: &one})
+		kl.workers.update(updateOptions{kind: syncKill, orphan: pod, graceOverride: &one})
 	}
 }
 
-func runsAnything(pod *containerd.PodStatus) bool {
+func isRunningInRuntime(pod *containerd.PodStatus) bool {
 	for _, s := range pod.Sandboxes {
 		if s.Ready {
 			return true
@@ -234,9 +234,9 @@ func runsAnything(pod *containerd.PodStatus) bool {
 
 // deleteOrphanedMirrors deletes the mirror pods whose static pod no longer exists.
 func (kl *Kubelet) deleteOrphanedMirrors() {
-	for _, mirror := range kl.known.orphanedMirrors() {
+	for _, mirror := range kl.podManager.orphanedMirrors() {
 		if kl.nameIsTerminating(fullName(mirror.Namespace, mirror.Name)) {
-			kl.housekeepingSoon()
+			kl.scheduleHousekeeping()
 			continue
 		}
 		kl.deleteMirrorNow(mirror)
@@ -253,9 +253,9 @@ func (kl *Kubelet) nameIsTerminating(name string) bool {
 }
 
 func (kl *Kubelet) deleteMirrorNow(mirror *corev1.Pod) {
-	kl.client.Start(deleteRequest(mirror), func(_ *api.Response, err error) {
+	kl.client.Start(deleteMirrorRequest(mirror), func(_ *api.Response, err error) {
 		if err != nil && !api.IsNotFound(err) && !api.IsConflict(err) {
-			kl.housekeepingSoon()
+			kl.scheduleHousekeeping()
 		}
 	})
 }

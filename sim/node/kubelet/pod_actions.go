@@ -16,15 +16,15 @@ import (
 
 // podActions lists the changes that a pod sync must make.
 type podActions struct {
-	killPod bool // stop the sandbox and all containers in it
-	create  bool // create a new sandbox
-	changed bool // the new sandbox replaces an earlier one
-	attempt int
-	init    []*corev1.Container // init containers and sidecars to start, in order
-	debug   []*corev1.Container // ephemeral containers to start
-	start   []*corev1.Container // containers to start, in order
-	kill    []containerKill
-	exited  map[string]*containerd.Container // the newest exited run of each container, before anything was killed
+	killPod           bool // stop the sandbox and all containers in it
+	createSandbox     bool // create a new sandbox
+	sandboxChanged    bool // the new sandbox replaces an earlier one
+	attempt           int
+	initToStart       []*corev1.Container // init containers and sidecars to start, in order
+	ephemeralToStart  []*corev1.Container // ephemeral containers to start
+	containersToStart []*corev1.Container // containers to start, in order
+	containersToKill  []containerKill
+	exited            map[string]*containerd.Container // the newest exited run of each container, before anything was killed
 }
 
 // containerKill describes a running container that must be killed, and why.
@@ -36,7 +36,7 @@ type containerKill struct {
 }
 
 // latestRun returns the newest run of the named container, or nil if it has never run.
-func latest(status *containerd.PodStatus, name string) *containerd.Container {
+func latestRun(status *containerd.PodStatus, name string) *containerd.Container {
 	for _, c := range status.Containers {
 		if c.Name == name {
 			return c
@@ -52,10 +52,10 @@ func isSidecar(c *corev1.Container) bool {
 
 // restartsAfterExit reports whether a container restarts after exiting with the given code. It checks the container's
 // restart rules, then its restart policy, then the pod's (podutil.ContainerShouldRestart).
-func restarts(pod *corev1.Pod, spec *corev1.Container, status int) bool {
+func restartsAfterExit(pod *corev1.Pod, spec *corev1.Container, status int) bool {
 	policy := pod.Spec.RestartPolicy
 	if spec.RestartPolicy != nil {
-		if ruledToRestart(spec, int32(status)) {
+		if matchesRestartRule(spec, int32(status)) {
 			return true
 		}
 		policy = corev1.RestartPolicy(*spec.RestartPolicy)
@@ -65,7 +65,7 @@ func restarts(pod *corev1.Pod, spec *corev1.Container, status int) bool {
 
 // matchesRestartRule reports whether the first restart rule that matches the exit code asks for a restart
 // (FindMatchingContainerRestartRule).
-func ruledToRestart(spec *corev1.Container, status int32) bool {
+func matchesRestartRule(spec *corev1.Container, status int32) bool {
 	for i := range spec.RestartPolicyRules {
 		rule := &spec.RestartPolicyRules[i]
 		if rule.ExitCodes == nil {
@@ -88,7 +88,7 @@ func restartsWhenKilled(pod *corev1.Pod, spec *corev1.Container) bool {
 }
 
 // canRestartContainers reports whether any of a pod's containers can ever be restarted.
-func restartable(pod *corev1.Pod) bool {
+func canRestartContainers(pod *corev1.Pod) bool {
 	if pod.Spec.RestartPolicy != corev1.RestartPolicyNever {
 		return true
 	}
@@ -108,7 +108,7 @@ func shouldRestart(pod *corev1.Pod, spec *corev1.Container, c *containerd.Contai
 	case c == nil || c.State == containerd.Created:
 		return true
 	}
-	return c.State != containerd.Running && restarts(pod, spec, c.ExitCode)
+	return c.State != containerd.Running && restartsAfterExit(pod, spec, c.ExitCode)
 }
 
 // containerHash returns a value that changes whenever a running container must be replaced. It covers the name and
@@ -126,28 +126,28 @@ func sameHash(run *containerd.Container, c *corev1.Container) bool {
 func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus) podActions {
 	var a podActions
 	if len(status.Sandboxes) == 0 || !status.Sandboxes[0].Ready {
-		a.create, a.killPod = true, true
-		a.changed = len(status.Sandboxes) > 0
-		if a.changed {
+		a.createSandbox, a.killPod = true, true
+		a.sandboxChanged = len(status.Sandboxes) > 0
+		if a.sandboxChanged {
 			a.attempt = status.Sandboxes[0].Attempt + 1
 		}
 		kl.actionsForNewSandbox(pod, status, &a)
 		return a
 	}
-	a.debug = newEphemeral(pod, status)
+	a.ephemeralToStart = unstartedEphemeralContainers(pod, status)
 	if !kl.initActions(pod, status, &a) {
 		return a
 	}
 	kept := 0
 	for i := range pod.Spec.Containers {
 		spec := &pod.Spec.Containers[i]
-		c := latest(status, spec.Name)
+		c := latestRun(status, spec.Name)
 		if c == nil || c.State != containerd.Running {
 			switch {
 			case c != nil && kl.kernel.Broken("container restart"):
 				kept++
 			case shouldRestart(pod, spec, c):
-				a.start = append(a.start, spec)
+				a.containersToStart = append(a.containersToStart, spec)
 			}
 			continue
 		}
@@ -156,15 +156,15 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 			kept++
 			continue
 		}
-		a.kill = append(a.kill, kill)
+		a.containersToKill = append(a.containersToKill, kill)
 		if restartsWhenKilled(pod, spec) || !sameHash(c, spec) {
 			kill.message += ", will be restarted"
-			a.kill[len(a.kill)-1] = kill
-			a.start = append(a.start, spec)
+			a.containersToKill[len(a.containersToKill)-1] = kill
+			a.containersToStart = append(a.containersToStart, spec)
 		}
 	}
-	if kept == 0 && len(a.start) == 0 {
-		a.killPod, a.init = true, nil // sidecars do not keep a pod alive
+	if kept == 0 && len(a.containersToStart) == 0 {
+		a.killPod, a.initToStart = true, nil // sidecars do not keep a pod alive
 	}
 	return a
 }
@@ -172,29 +172,29 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 // actionsForNewSandbox decides which containers to start in a new sandbox. No sandbox is created if all containers have
 // finished and none should restart.
 func (kl *Kubelet) actionsForNewSandbox(pod *corev1.Pod, status *containerd.PodStatus, a *podActions) {
-	if !restartable(pod) && a.attempt != 0 && len(status.Containers) != 0 {
-		a.create = false
+	if !canRestartContainers(pod) && a.attempt != 0 && len(status.Containers) != 0 {
+		a.createSandbox = false
 		return
 	}
 	for i := range pod.Spec.Containers {
 		spec := &pod.Spec.Containers[i]
-		c := latest(status, spec.Name)
-		if c != nil && c.State == containerd.Exited && c.ExitCode == 0 && runsOnce(pod, spec) {
+		c := latestRun(status, spec.Name)
+		if c != nil && c.State == containerd.Exited && c.ExitCode == 0 && staysCompleted(pod, spec) {
 			continue
 		}
-		a.start = append(a.start, spec)
+		a.containersToStart = append(a.containersToStart, spec)
 	}
-	if len(a.start) == 0 {
-		a.create = false
+	if len(a.containersToStart) == 0 {
+		a.createSandbox = false
 		return
 	}
 	if len(pod.Spec.InitContainers) > 0 {
-		a.start, a.init = nil, []*corev1.Container{&pod.Spec.InitContainers[0]}
+		a.containersToStart, a.initToStart = nil, []*corev1.Container{&pod.Spec.InitContainers[0]}
 	}
 }
 
 // staysCompleted reports whether a container that has succeeded stays finished even if its sandbox is recreated.
-func runsOnce(pod *corev1.Pod, spec *corev1.Container) bool {
+func staysCompleted(pod *corev1.Pod, spec *corev1.Container) bool {
 	if spec.RestartPolicy != nil {
 		return *spec.RestartPolicy == corev1.ContainerRestartPolicyOnFailure
 	}
@@ -212,10 +212,10 @@ func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a 
 	later := initialized // whether a later container has already started
 	for i := len(specs) - 1; i >= 0; i-- {
 		spec := &specs[i]
-		c := latest(status, spec.Name)
+		c := latestRun(status, spec.Name)
 		if c == nil || c.SandboxID != status.Sandboxes[0].ID {
 			if later && isSidecar(spec) {
-				a.init = append(a.init, spec)
+				a.initToStart = append(a.initToStart, spec)
 			}
 			continue
 		}
@@ -225,26 +225,26 @@ func (kl *Kubelet) initActions(pod *corev1.Pod, status *containerd.PodStatus, a 
 		ready, failed := kl.initAction(pod, spec, c, a)
 		switch {
 		case failed:
-			a.killPod, a.init = true, nil
+			a.killPod, a.initToStart = true, nil
 			return false
 		case ready && i == len(specs)-1:
 			initialized = true
 		case ready && !later:
-			a.init = append(a.init, &specs[i+1])
+			a.initToStart = append(a.initToStart, &specs[i+1])
 		}
 		later = true
 	}
 	if !later {
-		a.init = append(a.init, &specs[0])
+		a.initToStart = append(a.initToStart, &specs[0])
 	}
-	slices.Reverse(a.init)
+	slices.Reverse(a.initToStart)
 	return initialized
 }
 
 // anyActive reports whether any main container is created or running, which implies that the pod was initialized.
 func anyActive(pod *corev1.Pod, status *containerd.PodStatus) bool {
 	for i := range pod.Spec.Containers {
-		if c := latest(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.Exited {
+		if c := latestRun(status, pod.Spec.Containers[i].Name); c != nil && c.State != containerd.Exited {
 			return true
 		}
 	}
@@ -258,21 +258,21 @@ func (kl *Kubelet) initAction(pod *corev1.Pod, spec *corev1.Container, c *contai
 	sidecar := isSidecar(spec)
 	switch {
 	case c.State == containerd.Created, c.State == containerd.Exited && sidecar:
-		a.init = append(a.init, spec)
+		a.initToStart = append(a.initToStart, spec)
 		return false, false
 	case c.State == containerd.Running && !sidecar:
 		return false, false
 	case c.State == containerd.Exited:
 		if c.ExitCode != 0 && shouldRestart(pod, spec, c) {
-			a.init = append(a.init, spec)
+			a.initToStart = append(a.initToStart, spec)
 		}
 		return c.ExitCode == 0, c.ExitCode != 0 && !shouldRestart(pod, spec, c)
 	}
-	ready = kl.probes.started(pod, spec, c)
+	ready = kl.probes.sidecarStarted(pod, spec, c)
 	kill, must := kl.reasonToKill(spec, c)
 	if must {
 		kill.message = "Init c" + kill.message[1:]
-		a.kill, a.init = append(a.kill, kill), append(a.init, spec)
+		a.containersToKill, a.initToStart = append(a.containersToKill, kill), append(a.initToStart, spec)
 	}
 	return ready, false
 }
@@ -283,12 +283,12 @@ func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container)
 	switch {
 	case !sameHash(c, spec):
 		kill.message = fmt.Sprintf("Container %s definition changed", spec.Name)
-	case kl.probes.failed(c.StatusID, liveness):
+	case kl.probes.hasFailed(c.StatusID, liveness):
 		kill.message = fmt.Sprintf("Container %s failed liveness probe", spec.Name)
 		if spec.LivenessProbe != nil {
 			kill.grace = spec.LivenessProbe.TerminationGracePeriodSeconds
 		}
-	case kl.probes.failed(c.StatusID, startup):
+	case kl.probes.hasFailed(c.StatusID, startup):
 		kill.message = fmt.Sprintf("Container %s failed startup probe", spec.Name)
 		if spec.StartupProbe != nil {
 			kill.grace = spec.StartupProbe.TerminationGracePeriodSeconds

@@ -122,7 +122,7 @@ func (m *podManager) orphanedMirrors() []*corev1.Pod {
 func (kl *Kubelet) podAdded(pod *corev1.Pod) {
 	if isMirror(pod) {
 		kl.mirrorChanged(pod, false)
-		kl.status.observed(pod) // the status that was posted to the previous mirror pod was deleted with it
+		kl.status.onPodObserved(pod) // the status that was posted to the previous mirror pod was deleted with it
 		return
 	}
 	kl.addPod(pod)
@@ -130,26 +130,26 @@ func (kl *Kubelet) podAdded(pod *corev1.Pod) {
 
 // addPod runs admission for a pod from any source, and dispatches it to a worker if it is admitted.
 func (kl *Kubelet) addPod(pod *corev1.Pod) {
-	kl.known.set(pod)
+	kl.podManager.set(pod)
 	w := kl.workers.get(pod.UID)
-	if pod.DeletionTimestamp == nil && !terminalPhase(pod.Status.Phase) && (w == nil || !w.terminating) {
+	if pod.DeletionTimestamp == nil && !isTerminalPhase(pod.Status.Phase) && (w == nil || !w.terminating) {
 		switch refused, lacks := kl.admit(pod); {
 		case refused != nil:
 			kl.reject(pod, refused)
 			return
 		case len(lacks) > 0:
-			kl.makeRoom(pod, lacks)
+			kl.preemptAndAdmit(pod, lacks)
 			return
 		}
 	}
-	kl.admitted(pod)
+	kl.dispatchAdmitted(pod)
 }
 
 // dispatchAdmitted hands an admitted pod to its worker. Up to v1.24, its probes are added at this point, so they affect
 // even the first status.
-func (kl *Kubelet) admitted(pod *corev1.Pod) {
-	kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.known.mirrorOf(pod)})
-	if w := kl.workers.get(pod.UID); w != nil && !w.terminating && kl.options.Release.ProbesBeginWithPod {
+func (kl *Kubelet) dispatchAdmitted(pod *corev1.Pod) {
+	kl.workers.update(updateOptions{kind: syncCreate, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
+	if w := kl.workers.get(pod.UID); w != nil && !w.terminating && kl.options.Release.ProbesAddedBeforeSync {
 		kl.probes.add(w, pod)
 	}
 }
@@ -166,19 +166,19 @@ func (kl *Kubelet) podUpdated(old, pod *corev1.Pod) {
 		if podsDifferSemantically(old, pod) {
 			kl.mirrorChanged(pod, false)
 		} else {
-			kl.known.set(pod)
+			kl.podManager.set(pod)
 		}
-		kl.status.observed(pod)
+		kl.status.onPodObserved(pod)
 		return
 	}
-	kl.known.set(pod)
+	kl.podManager.set(pod)
 	if podsDifferSemantically(old, pod) {
 		kl.workers.update(updateOptions{kind: syncUpdate, pod: pod})
 	} else if w := kl.workers.get(pod.UID); w != nil {
 		w.refresh(pod)
 		kl.status.refresh(pod)
 	}
-	kl.status.observed(pod)
+	kl.status.onPodObserved(pod)
 }
 
 // podsDifferSemantically reports whether two versions of a pod differ in anything other than their status
@@ -203,41 +203,41 @@ func (kl *Kubelet) podRemoved(pod *corev1.Pod) {
 
 func (kl *Kubelet) removePod(pod *corev1.Pod) {
 	if w := kl.workers.get(pod.UID); w != nil {
-		w.rouse()
+		w.wake()
 	}
-	kl.known.remove(pod)
+	kl.podManager.remove(pod)
 	kl.forgetSources(pod)
 	if kl.sourcesReady() {
 		kl.workers.update(updateOptions{kind: syncKill, pod: pod})
 	}
-	kl.housekeepingSoon()
+	kl.scheduleHousekeeping()
 }
 
 // mirrorChanged notifies a static pod's worker that its mirror pod was added, updated or deleted. A deleted mirror pod
 // is passed on in its last state, which is why a force-deleted one is recreated only at the pod's next sync.
 func (kl *Kubelet) mirrorChanged(mirror *corev1.Pod, gone bool) {
 	if gone {
-		kl.known.remove(mirror)
+		kl.podManager.remove(mirror)
 	} else {
-		kl.known.set(mirror)
+		kl.podManager.set(mirror)
 	}
-	static := kl.known.statics[fullName(mirror.Namespace, mirror.Name)]
+	static := kl.podManager.statics[fullName(mirror.Namespace, mirror.Name)]
 	if static == nil {
-		kl.housekeepingSoon()
+		kl.scheduleHousekeeping()
 		return
 	}
 	kl.workers.update(updateOptions{kind: syncUpdate, pod: static, mirror: mirror})
 }
 
 // reject marks a pod that failed admission as Failed (rejectPod).
-func (kl *Kubelet) reject(pod *corev1.Pod, refusal *refusal) {
-	kl.record(pod, corev1.EventTypeWarning, refusal.reason, refusal.message, sim.Event{Level: storyFor(pod)})
-	message := "Pod was rejected: " + refusal.message
+func (kl *Kubelet) reject(pod *corev1.Pod, rejected *rejection) {
+	kl.record(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, sim.Event{Level: traceLevelFor(pod)})
+	message := "Pod was rejected: " + rejected.message
 	if kl.options.Release.Minor < 26 {
-		message = "Pod " + refusal.message
+		message = "Pod " + rejected.message
 	}
-	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: refusal.reason, QOSClass: pod.Status.QOSClass,
+	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: rejected.reason, QOSClass: pod.Status.QOSClass,
 		Message: message, ObservedGeneration: pod.Generation}
 	kl.status.set(pod, &status)
-	kl.housekeepingSoon() // the rejected pod may still have running containers
+	kl.scheduleHousekeeping() // the rejected pod may still have running containers
 }

@@ -23,7 +23,7 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	if old == nil {
 		old = &pod.Status
 	}
-	if kl.isOver(old) {
+	if kl.isStatusFinal(old) {
 		return copyStatus(old)
 	}
 	s := &corev1.PodStatus{}
@@ -34,20 +34,20 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	if !isStatic(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking is beta since v1.34
 		s.ObservedGeneration = pod.Generation
 	}
-	c := statusMaker{kl: kl, w: w, pod: pod, runtime: &status, old: old, terminal: terminal}
-	s.InitContainerStatuses = c.containers(pod.Spec.InitContainers, old.InitContainerStatuses, true)
-	s.ContainerStatuses = c.containers(pod.Spec.Containers, old.ContainerStatuses, false)
-	s.EphemeralContainerStatuses = c.ephemeral()
+	c := statusBuilder{kl: kl, w: w, pod: pod, runtime: &status, old: old, terminal: terminal}
+	s.InitContainerStatuses = c.appendContainerStatuses(pod.Spec.InitContainers, old.InitContainerStatuses, true)
+	s.ContainerStatuses = c.appendContainerStatuses(pod.Spec.Containers, old.ContainerStatuses, false)
+	s.EphemeralContainerStatuses = c.ephemeralStatuses()
 	s.Phase = c.phase(s)
 	c.keepPhase(s)
-	if c.deadline(s) && !kl.options.Release.KilledPodsKeepStatus {
+	if c.failIfPastDeadline(s) && !kl.options.Release.KilledPodsKeepStatus {
 		return s // older releases post this status without conditions
 	}
-	if terminalPhase(pod.Status.Phase) {
+	if isTerminalPhase(pod.Status.Phase) {
 		s.Phase = pod.Status.Phase // a pod never leaves a terminal phase that the API server has recorded
 	}
 	kl.probes.setReadiness(pod, s)
-	c.addresses(s)
+	c.setAddresses(s)
 	s.Conditions = c.conditions(s)
 	return s
 }
@@ -62,7 +62,7 @@ func copyStatus(status *corev1.PodStatus) *corev1.PodStatus {
 }
 
 // statusBuilder holds the inputs for computing one pod status.
-type statusMaker struct {
+type statusBuilder struct {
 	kl       *Kubelet
 	w        *podWorker
 	pod      *corev1.Pod
@@ -74,15 +74,15 @@ type statusMaker struct {
 // keepPhase keeps a terminal pod from becoming active again, and preserves the reason of an unchanged phase. Up to
 // v1.21 only a terminal phase keeps its reason, so NodeLost is cleared when the node returns. From v1.27 on, a pod that
 // the kubelet terminated gets its phase from its exit codes, and is Succeeded if they are 0.
-func (c *statusMaker) keepPhase(s *corev1.PodStatus) {
+func (c *statusBuilder) keepPhase(s *corev1.PodStatus) {
 	switch {
-	case terminalPhase(s.Phase) && (c.kl.options.Release.Minor >= 27 || !terminalPhase(c.old.Phase)):
-	case terminalPhase(c.old.Phase):
+	case isTerminalPhase(s.Phase) && (c.kl.options.Release.Minor >= 27 || !isTerminalPhase(c.old.Phase)):
+	case isTerminalPhase(c.old.Phase):
 		s.Phase = c.old.Phase
-	case terminalPhase(c.pod.Status.Phase):
+	case isTerminalPhase(c.pod.Status.Phase):
 		s.Phase = c.pod.Status.Phase
 	}
-	if s.Phase == c.old.Phase && (c.kl.options.Release.Minor >= 22 || terminalPhase(s.Phase)) {
+	if s.Phase == c.old.Phase && (c.kl.options.Release.Minor >= 22 || isTerminalPhase(s.Phase)) {
 		s.Reason, s.Message = c.old.Reason, c.old.Message
 		if s.Reason == "" {
 			s.Reason = c.pod.Status.Reason
@@ -93,7 +93,7 @@ func (c *statusMaker) keepPhase(s *corev1.PodStatus) {
 	}
 }
 
-func (c *statusMaker) addresses(s *corev1.PodStatus) {
+func (c *statusBuilder) setAddresses(s *corev1.PodStatus) {
 	ip := c.kl.hostIPs[0].IP
 	s.HostIP, s.HostIPs = ip, c.kl.hostIPs
 	switch {
@@ -113,17 +113,17 @@ func (c *statusMaker) addresses(s *corev1.PodStatus) {
 	}
 }
 
-// containers returns the statuses of the init containers or of the regular ones, in the order of the spec.
-func (c *statusMaker) containers(specs []corev1.Container, old []corev1.ContainerStatus,
-	initial bool) (list []corev1.ContainerStatus) {
+// appendContainerStatuses returns the statuses of the init containers or of the regular ones, in the order of the spec.
+func (c *statusBuilder) appendContainerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
+	isInit bool) (list []corev1.ContainerStatus) {
 	for i := range specs {
 		list = append(list, corev1.ContainerStatus{Name: specs[i].Name, Image: specs[i].Image})
-		c.container(&list[i], &specs[i], statusOf(old, specs[i].Name), initial)
+		c.fillContainerStatus(&list[i], &specs[i], findContainerStatus(old, specs[i].Name), isInit)
 	}
 	return list
 }
 
-func statusOf(list []corev1.ContainerStatus, name string) *corev1.ContainerStatus {
+func findContainerStatus(list []corev1.ContainerStatus, name string) *corev1.ContainerStatus {
 	for i := range list {
 		if list[i].Name == name {
 			return &list[i]
@@ -133,8 +133,8 @@ func statusOf(list []corev1.ContainerStatus, name string) *corev1.ContainerStatu
 }
 
 // fillContainerStatus fills in one container's status. old is its previous status, or nil.
-func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
-	initial bool) {
+func (c *statusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus,
+	isInit bool) {
 	var newest, before *containerd.Container
 	for _, run := range c.runtime.Containers {
 		if run.Name != spec.Name {
@@ -148,7 +148,7 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 		}
 	}
 	if newest == nil {
-		c.neverRan(s, old)
+		c.fillStatusWithoutRun(s, old)
 	} else {
 		var state, last *corev1.ContainerState // the previous states, which are reused if unchanged
 		if old != nil {
@@ -157,12 +157,12 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 		s.ContainerID = newest.StatusID
 		s.RestartCount = int32(newest.Attempt)
 		s.ImageID = "sha256:" + spec.Image
-		s.State = c.state(newest, state)
+		s.State = c.containerState(newest, state)
 		if old != nil && old.ContainerID == s.ContainerID {
 			s.Started = old.Started
 		}
 		if before != nil && before.State == containerd.Exited {
-			s.LastTerminationState = c.state(before, last)
+			s.LastTerminationState = c.containerState(before, last)
 		} else if old != nil && old.State.Terminated != nil && old.ContainerID != s.ContainerID {
 			s.LastTerminationState = corev1.ContainerState{Terminated: old.State.Terminated}
 		} else if old != nil {
@@ -170,14 +170,14 @@ func (c *statusMaker) container(s *corev1.ContainerStatus, spec *corev1.Containe
 		}
 	}
 	if newest != nil {
-		c.asRun(s, spec, old)
+		c.setRuntimeDetails(s, spec, old)
 	}
-	c.waitingForRestart(spec, newest, s, initial)
+	c.setWaitingReason(spec, newest, s, isInit)
 }
 
 // setRuntimeDetails sets the container's user and volume mounts (from v1.31) and its resources (from v1.33). These are
 // the releases that enable the feature gates by default.
-func (c *statusMaker) asRun(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
+func (c *statusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
 	minor := c.kl.options.Release.Minor
 	if minor < 31 {
 		return
@@ -203,16 +203,16 @@ func (c *statusMaker) asRun(s *corev1.ContainerStatus, spec *corev1.Container, o
 }
 
 // fillStatusWithoutRun fills in the status of a container that the runtime has no record of.
-func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
+func (c *statusBuilder) fillStatusWithoutRun(s, old *corev1.ContainerStatus) {
 	code := "ContainerCreating"
 	if len(c.pod.Spec.InitContainers) > 0 {
 		code = "PodInitializing"
 	}
 	if old == nil {
-		s.State = waiting(nil, code, "")
+		s.State = waitingState(nil, code, "")
 		return
 	}
-	s.State = waiting(&old.State, code, "")
+	s.State = waitingState(&old.State, code, "")
 	s.RestartCount, s.LastTerminationState = old.RestartCount, old.LastTerminationState
 	switch {
 	case old.State.Terminated != nil:
@@ -232,59 +232,59 @@ func (c *statusMaker) neverRan(s, old *corev1.ContainerStatus) {
 
 // setWaitingReason shows the reason of the last failed start attempt in the status of a container that should be
 // running.
-func (c *statusMaker) waitingForRestart(spec *corev1.Container, newest *containerd.Container,
-	s *corev1.ContainerStatus, initial bool) {
+func (c *statusBuilder) setWaitingReason(spec *corev1.Container, newest *containerd.Container,
+	s *corev1.ContainerStatus, isInit bool) {
 	if c.terminal || c.w == nil || newest != nil && newest.State == containerd.Running {
 		return
 	}
-	if initial && newest != nil && newest.State == containerd.Exited && newest.ExitCode == 0 {
+	if isInit && newest != nil && newest.State == containerd.Exited && newest.ExitCode == 0 {
 		return
 	}
-	why, ok := c.w.reasons[spec.Name]
+	why, ok := c.w.waitingReasons[spec.Name]
 	if !ok || !shouldRestart(c.pod, spec, newest) {
 		return
 	}
 	if newest != nil && newest.State == containerd.Exited {
-		s.LastTerminationState = c.state(newest, &s.State)
+		s.LastTerminationState = c.containerState(newest, &s.State)
 	}
-	s.State = waiting(nil, why.code, why.message)
+	s.State = waitingState(nil, why.code, why.message)
 }
 
 // containerState converts a run to its API state. If was is not nil and describes the same state, its memory is reused.
-func (c *statusMaker) state(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
+func (c *statusBuilder) containerState(run *containerd.Container, was *corev1.ContainerState) corev1.ContainerState {
 	if was == nil {
 		was = &corev1.ContainerState{}
 	}
 	switch run.State {
 	case containerd.Running:
-		began := seconds(run.StartedAt)
+		began := truncateToSecond(run.StartedAt)
 		if was.Running != nil && was.Running.StartedAt.Equal(&began) {
 			return corev1.ContainerState{Running: was.Running}
 		}
 		return corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: began}}
 	case containerd.Exited:
 		now := corev1.ContainerStateTerminated{ExitCode: int32(run.ExitCode), Reason: run.Reason, Message: run.Message,
-			StartedAt: seconds(run.StartedAt), FinishedAt: seconds(run.FinishedAt), ContainerID: run.StatusID}
+			StartedAt: truncateToSecond(run.StartedAt), FinishedAt: truncateToSecond(run.FinishedAt), ContainerID: run.StatusID}
 		if was.Terminated != nil && *was.Terminated == now {
 			return corev1.ContainerState{Terminated: was.Terminated}
 		}
 		return corev1.ContainerState{Terminated: now.DeepCopy()}
 	}
-	return waiting(was, "ContainerCreating", "")
+	return waitingState(was, "ContainerCreating", "")
 }
 
 // waitingState returns a Waiting container state. If was is not nil and describes the same state, its memory is reused.
-func waiting(was *corev1.ContainerState, code, message string) corev1.ContainerState {
+func waitingState(was *corev1.ContainerState, code, message string) corev1.ContainerState {
 	if was != nil && was.Waiting != nil && was.Waiting.Reason == code && was.Waiting.Message == message {
 		return corev1.ContainerState{Waiting: was.Waiting}
 	}
 	return corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: code, Message: message}}
 }
 
-func seconds(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
+func truncateToSecond(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
 // phase computes the pod's phase (getPhase).
-func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
+func (c *statusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 	pending, running, failed := c.initPhase(s)
 	if failed {
 		return corev1.PodFailed
@@ -305,7 +305,7 @@ func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
 		switch {
 		case end == nil:
 			waiting++
-		case !restarts(c.pod, &c.pod.Spec.Containers[i], int(end.ExitCode)):
+		case !restartsAfterExit(c.pod, &c.pod.Spec.Containers[i], int(end.ExitCode)):
 			final++
 			fallthrough
 		default:
@@ -317,7 +317,7 @@ func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
 		return corev1.PodPending
 	case running:
 		return corev1.PodRunning
-	case c.terminal && !isStatic(c.pod) && c.kl.options.Release.EndedPodsAreTerminal:
+	case c.terminal && !isStatic(c.pod) && c.kl.options.Release.DeletedPodsAreTerminal:
 	case stopped != final:
 		return corev1.PodRunning
 	}
@@ -328,10 +328,10 @@ func (c *statusMaker) phase(s *corev1.PodStatus) corev1.PodPhase {
 }
 
 // initPhase reports how init containers and sidecars affect the pod's phase.
-func (c *statusMaker) initPhase(s *corev1.PodStatus) (pending, running, failed bool) {
+func (c *statusBuilder) initPhase(s *corev1.PodStatus) (pending, running, failed bool) {
 	begun := false
 	if len(c.pod.Spec.InitContainers) > 0 {
-		begun = c.anyContainerBegan()
+		begun = c.anyContainerStarted()
 	}
 	for i := range c.pod.Spec.InitContainers {
 		spec, status := &c.pod.Spec.InitContainers[i], &s.InitContainerStatuses[i]
@@ -347,14 +347,14 @@ func (c *statusMaker) initPhase(s *corev1.PodStatus) (pending, running, failed b
 		case end == nil:
 			pending = true
 		default:
-			failed = failed || end.ExitCode != 0 && !restarts(c.pod, spec, int(end.ExitCode))
+			failed = failed || end.ExitCode != 0 && !restartsAfterExit(c.pod, spec, int(end.ExitCode))
 		}
 	}
 	return pending, running, failed
 }
 
 // isKubeletCondition reports whether a pod condition is owned by the kubelet (kubetypes.PodConditionByKubelet).
-func byKubelet(kind corev1.PodConditionType) bool {
+func isKubeletCondition(kind corev1.PodConditionType) bool {
 	switch kind {
 	case corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.PodReady, corev1.ContainersReady,
 		corev1.PodScheduled:
@@ -364,21 +364,21 @@ func byKubelet(kind corev1.PodConditionType) bool {
 }
 
 // conditions returns the pod's conditions in the order in which the kubelet does.
-func (c *statusMaker) conditions(s *corev1.PodStatus) []corev1.PodCondition {
+func (c *statusBuilder) conditions(s *corev1.PodStatus) []corev1.PodCondition {
 	list := make([]corev1.PodCondition, 0, len(c.old.Conditions))
 	for i := range c.pod.Status.Conditions {
-		if other := &c.pod.Status.Conditions[i]; !byKubelet(other.Type) {
+		if other := &c.pod.Status.Conditions[i]; !isKubeletCondition(other.Type) {
 			list = append(list, *other)
 		}
 	}
-	list = replaceCondition(list, conditionIn(c.old.Conditions, corev1.DisruptionTarget))
+	list = replaceCondition(list, findCondition(c.old.Conditions, corev1.DisruptionTarget))
 	generation := s.ObservedGeneration
 	if c.kl.options.Release.PodReadyToStartContainers {
 		ready := len(c.runtime.Sandboxes) > 0 && c.runtime.Sandboxes[0].Ready
-		list = append(list, condition(corev1.PodReadyToStartContainers, generation, ready, "", ""))
+		list = append(list, newPodCondition(corev1.PodReadyToStartContainers, generation, ready, "", ""))
 	}
 	initialized, code, message := c.initialized(s)
-	list = append(list, condition(corev1.PodInitialized, generation, initialized, code, message))
+	list = append(list, newPodCondition(corev1.PodInitialized, generation, initialized, code, message))
 	ready, code, message := c.containersReady(s)
 	podReady := ready
 	podCode := code
@@ -386,13 +386,13 @@ func (c *statusMaker) conditions(s *corev1.PodStatus) []corev1.PodCondition {
 	if ready {
 		podReady, podCode, podMessage = c.readinessGates()
 	}
-	return append(list, condition(corev1.PodReady, generation, podReady, podCode, podMessage),
-		condition(corev1.ContainersReady, generation, ready, code, message),
-		condition(corev1.PodScheduled, generation, true, "", ""))
+	return append(list, newPodCondition(corev1.PodReady, generation, podReady, podCode, podMessage),
+		newPodCondition(corev1.ContainersReady, generation, ready, code, message),
+		newPodCondition(corev1.PodScheduled, generation, true, "", ""))
 }
 
 // findCondition returns the pod condition of the given type, or nil if there is none.
-func conditionIn(list []corev1.PodCondition, kind corev1.PodConditionType) *corev1.PodCondition {
+func findCondition(list []corev1.PodCondition, kind corev1.PodConditionType) *corev1.PodCondition {
 	for i := range list {
 		if list[i].Type == kind {
 			return &list[i]
@@ -406,20 +406,20 @@ func replaceCondition(list []corev1.PodCondition, c *corev1.PodCondition) []core
 	if c == nil {
 		return list
 	}
-	if have := conditionIn(list, c.Type); have != nil {
+	if have := findCondition(list, c.Type); have != nil {
 		*have = *c
 		return list
 	}
 	return append(list, *c)
 }
 
-func condition(kind corev1.PodConditionType, generation int64, is bool, code, message string) corev1.PodCondition {
+func newPodCondition(kind corev1.PodConditionType, generation int64, is bool, code, message string) corev1.PodCondition {
 	c := corev1.PodCondition{Type: kind, ObservedGeneration: generation}
 	setCondition(&c, is, code, message)
 	return c
 }
 
-func (c *statusMaker) initialized(s *corev1.PodStatus) (is bool, code, message string) {
+func (c *statusBuilder) initialized(s *corev1.PodStatus) (is bool, code, message string) {
 	var missing []string
 	for i := range s.InitContainerStatuses {
 		status := &s.InitContainerStatuses[i]
@@ -443,7 +443,7 @@ func (c *statusMaker) initialized(s *corev1.PodStatus) (is bool, code, message s
 
 // wasInitialized reports whether a main container is running or has exited, which implies initialization. From v1.36 on
 // (RestartAllContainersOnContainerExits), a pod that was once initialized stays initialized.
-func (c *statusMaker) wasInitialized(s *corev1.PodStatus) bool {
+func (c *statusBuilder) wasInitialized(s *corev1.PodStatus) bool {
 	for i := range s.ContainerStatuses {
 		if state := &s.ContainerStatuses[i].State; state.Running != nil || state.Terminated != nil {
 			return true
@@ -456,9 +456,9 @@ func (c *statusMaker) wasInitialized(s *corev1.PodStatus) bool {
 
 // anyContainerStarted reports whether a main container has run in the current sandbox, which implies that the pod was
 // initialized.
-func (c *statusMaker) anyContainerBegan() bool {
+func (c *statusBuilder) anyContainerStarted() bool {
 	for i := range c.pod.Spec.Containers {
-		run := latest(c.runtime, c.pod.Spec.Containers[i].Name)
+		run := latestRun(c.runtime, c.pod.Spec.Containers[i].Name)
 		if run != nil && len(c.runtime.Sandboxes) > 0 && run.SandboxID == c.runtime.Sandboxes[0].ID {
 			return true
 		}
@@ -466,7 +466,7 @@ func (c *statusMaker) anyContainerBegan() bool {
 	return false
 }
 
-func (c *statusMaker) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
+func (c *statusBuilder) containersReady(s *corev1.PodStatus) (ready bool, code, message string) {
 	switch s.Phase {
 	case corev1.PodSucceeded:
 		return false, "PodCompleted", ""
@@ -491,10 +491,10 @@ func (c *statusMaker) containersReady(s *corev1.PodStatus) (ready bool, code, me
 	return true, "", ""
 }
 
-func (c *statusMaker) readinessGates() (ready bool, code, message string) {
+func (c *statusBuilder) readinessGates() (ready bool, code, message string) {
 	var missing []string
 	for _, gate := range c.pod.Spec.ReadinessGates {
-		switch have := conditionIn(c.pod.Status.Conditions, gate.ConditionType); {
+		switch have := findCondition(c.pod.Status.Conditions, gate.ConditionType); {
 		case have == nil:
 			missing = append(missing, fmt.Sprintf("corresponding condition of pod readiness gate %q does not exist.",
 				gate.ConditionType))

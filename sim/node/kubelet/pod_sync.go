@@ -23,12 +23,12 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	err error) {
 	pod := o.pod
 	apiStatus := kl.generateStatus(w, pod, status, false)
-	if terminalPhase(apiStatus.Phase) {
+	if isTerminalPhase(apiStatus.Phase) {
 		kl.status.set(pod, apiStatus)
 		return true, false, nil
 	}
 	kl.status.set(pod, apiStatus)
-	w.watchDeadline(pod)
+	w.scheduleDeadlineSync(pod)
 	if w.static {
 		kl.reconcileMirror(p, pod, o.mirror)
 		if w.terminating {
@@ -38,11 +38,11 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updateOptions, status c
 	if err := kl.waitForMount(p, w, pod); err != nil || w.terminating {
 		return false, false, err
 	}
-	w.follows = followsFiles(pod, status)
-	if w.follows {
+	w.refreshesVolumes = needsVolumeRefresh(pod, status)
+	if w.refreshesVolumes {
 		kl.refreshFiles(pod)
 	}
-	if !kl.options.Release.ProbesBeginWithPod {
+	if !kl.options.Release.ProbesAddedBeforeSync {
 		kl.probes.add(w, pod)
 	}
 	done, err := kl.syncContainers(p, w, pod, status)
@@ -59,7 +59,7 @@ func (kl *Kubelet) syncTerminatingPod(p *sim.Proc, w *podWorker, o *updateOption
 	}
 	kl.status.set(pod, apiStatus)
 	kl.probes.stopLivenessAndStartup(w.uid)
-	if err := kl.killPod(p, pod, status, o.override); err != nil {
+	if err := kl.killPod(p, pod, status, o.graceOverride); err != nil {
 		kl.record(pod, corev1.EventTypeWarning, "FailedKillPod", "error killing pod: "+err.Error(),
 			sim.Event{Level: sim.Detail})
 		return fmt.Errorf("error killing terminating pod: %w", err)
@@ -99,7 +99,7 @@ func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	w.mounted = false
 	kl.removeFiles(pod)
 	kl.status.terminate(pod)
-	if known := kl.known.get(w.uid); known == nil || known.DeletionTimestamp != nil {
+	if known := kl.podManager.get(w.uid); known == nil || known.DeletionTimestamp != nil {
 		kl.removeAll(p, w.uid)
 	}
 	return nil
@@ -120,10 +120,10 @@ func (kl *Kubelet) removeAll(p *sim.Proc, uid types.UID) {
 }
 
 const (
-	mountPoll       = 300 * time.Millisecond        // podAttachAndMountRetryInterval (volumemanager/volume_manager.go)
-	mountTimeout    = 2*time.Minute + 3*time.Second // podAttachAndMountTimeout
-	mountRetryFirst = 500 * time.Millisecond        // the initial delay of goroutinemap's exponentialbackoff
-	mountRetryLast  = 2*time.Minute + 2*time.Second
+	mountPollInterval = 300 * time.Millisecond        // podAttachAndMountRetryInterval (volumemanager/volume_manager.go)
+	mountTimeout      = 2*time.Minute + 3*time.Second // podAttachAndMountTimeout
+	mountRetryInitial = 500 * time.Millisecond        // the initial delay of goroutinemap's exponentialbackoff
+	mountRetryMax     = 2*time.Minute + 2*time.Second
 )
 
 // waitForMount waits for a pod's volumes, checking at the start and then every 300ms. If their sources exist, they are
@@ -133,18 +133,18 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 		return nil
 	}
 	began := p.Now()
-	retry, next := mountRetryFirst, began
+	retry, next := mountRetryInitial, began
 	for {
-		p.Sleep(mountPoll)
+		p.Sleep(mountPollInterval)
 		if w.terminating {
 			return nil
 		}
 		if p.Now() < next {
 			continue
 		}
-		volume, err := kl.missingSource(p, pod)
+		volume, err := kl.checkVolumes(p, pod)
 		if err == nil {
-			volume, err = kl.writeFiles(pod)
+			volume, err = kl.writeConfigMapVolumes(pod)
 		}
 		if err == nil {
 			w.mounted = true
@@ -154,7 +154,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 			kl.record(pod, corev1.EventTypeWarning, "FailedMount",
 				fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: sim.Detail})
 		}
-		next, retry = p.Now().Add(retry), min(2*retry, mountRetryLast)
+		next, retry = p.Now().Add(retry), min(2*retry, mountRetryMax)
 		if p.Now().Sub(began) > mountTimeout {
 			err = fmt.Errorf("unmounted volumes=[%s], unattached volumes=[], failed to process volumes=[]: "+
 				"context deadline exceeded", volume)

@@ -27,22 +27,22 @@ const (
 
 // updateOptions is a request to a pod worker (UpdatePodOptions).
 type updateOptions struct {
-	kind     syncKind
-	pod      *corev1.Pod
-	mirror   *corev1.Pod
-	orphan   *containerd.PodStatus // the runtime status of a pod that only the runtime knows
-	override *int64                // overrides the termination grace period, in seconds
-	statusFn func(*corev1.PodStatus)
-	cause    sim.EventID
+	kind          syncKind
+	pod           *corev1.Pod
+	mirror        *corev1.Pod
+	orphan        *containerd.PodStatus // the runtime status of a pod that only the runtime knows
+	graceOverride *int64                // overrides the termination grace period, in seconds
+	statusFn      func(*corev1.PodStatus)
+	cause         sim.EventID
 }
 
 // podWorkers holds the workers of all pods.
 type podWorkers struct {
-	kl     *Kubelet
-	byUID  map[types.UID]*podWorker
-	order  []*podWorker // the workers in order of creation
-	waits  map[string][]types.UID
-	starts map[string]types.UID // the UIDs of the started static pods, by full name
+	kl                *Kubelet
+	byUID             map[types.UID]*podWorker
+	order             []*podWorker // the workers in order of creation
+	waitingStaticPods map[string][]types.UID
+	startedStaticPods map[string]types.UID // the UIDs of the started static pods, by full name
 }
 
 // podWorker drives the lifecycle of one pod.
@@ -54,49 +54,49 @@ type podWorker struct {
 	known    *knownPod   // the pod's entry in the pod manager
 	static   bool
 
-	pending     *updateOptions
-	active      updateOptions // the most recent update that the worker has processed
-	asked       bool          // active has been set
-	working     bool
-	at          *sim.Proc // the process that is running the worker loop; nil when idle
-	started     bool
-	terminating bool
-	terminated  bool
-	finished    bool
-	observed    bool // the pod was observed in the runtime
-	restart     bool // the pod was added again while terminating, and must restart afterward
-	grace       int64
-	statusFns   []func(*corev1.PodStatus)
+	pending           *updateOptions
+	active            updateOptions // the most recent update that the worker has processed
+	hasActiveUpdate   bool          // active has been set
+	working           bool
+	proc              *sim.Proc // the process that is running the worker loop; nil when idle
+	started           bool
+	terminating       bool
+	terminated        bool
+	finished          bool
+	observedInRuntime bool // the pod was observed in the runtime
+	restartRequested  bool // the pod was added again while terminating, and must restart afterward
+	grace             int64
+	statusFns         []func(*corev1.PodStatus)
 
-	synced   bool     // the pod has been synced at least once
-	lastSync sim.Time // when the last sync finished
-	fresh    bool     // PLEG has relisted this pod on request since the last sync
-	timer    sim.Timer
-	deadline sim.Timer       // fires when the pod's activeDeadlineSeconds expires
-	waits    bool            // the worker is parked in the kubelet's resyncQueue
-	body     func(*sim.Proc) // the loop method value, cached to avoid an allocation
-	dirty    bool            // something has changed since the last sync, or that sync failed
-	changes  int             // the number of container changes that the runtime has reported
-	seen     int             // the number of container changes that PLEG has processed
+	synced         bool     // the pod has been synced at least once
+	lastSync       sim.Time // when the last sync finished
+	relisted       bool     // PLEG has relisted this pod on request since the last sync
+	timer          sim.Timer
+	deadlineTimer  sim.Timer       // fires when the pod's activeDeadlineSeconds expires
+	inResyncQueue  bool            // the worker is parked in the kubelet's resyncQueue
+	loopFunc       func(*sim.Proc) // the loop method value, cached to avoid an allocation
+	dirty          bool            // something has changed since the last sync, or that sync failed
+	runtimeChanges int             // the number of container changes that the runtime has reported
+	seenChanges    int             // the number of container changes that PLEG has processed
 
-	mounted bool
-	follows bool              // a container has used files from API volumes, so each sync refreshes them
-	reasons map[string]reason // why each container failed to start (reasonCache)
+	mounted          bool
+	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
+	waitingReasons   map[string]waitingReason // why each container failed to start (reasonCache)
 }
 
 // waitingReason is the reason and message in a waiting container's status.
-type reason struct{ code, message string }
+type waitingReason struct{ code, message string }
 
 func (ws *podWorkers) init(kl *Kubelet) {
 	ws.kl, ws.byUID = kl, map[types.UID]*podWorker{}
-	ws.waits, ws.starts = map[string][]types.UID{}, map[string]types.UID{}
+	ws.waitingStaticPods, ws.startedStaticPods = map[string][]types.UID{}, map[string]types.UID{}
 }
 
 func (ws *podWorkers) get(uid types.UID) *podWorker { return ws.byUID[uid] }
 
 // couldHaveRunningContainers reports whether a pod may still have running containers, like the upstream method of the
 // same name.
-func (ws *podWorkers) couldRun(uid types.UID) bool {
+func (ws *podWorkers) couldHaveRunningContainers(uid types.UID) bool {
 	if w := ws.byUID[uid]; w != nil {
 		return !w.terminated
 	}
@@ -116,7 +116,7 @@ func (ws *podWorkers) update(o updateOptions) {
 	}
 	runtimeOnly := o.orphan != nil && o.pod == nil
 	if runtimeOnly {
-		w.observed = true
+		w.observedInRuntime = true
 		switch {
 		case w.pending != nil && w.pending.pod != nil:
 			o.pod, o.orphan = w.pending.pod, nil
@@ -125,8 +125,8 @@ func (ws *podWorkers) update(o updateOptions) {
 		}
 	}
 	if known && w.terminating && o.kind == syncCreate {
-		w.restart = true
-		ws.kl.housekeepingSoon()
+		w.restartRequested = true
+		ws.kl.scheduleHousekeeping()
 		return
 	}
 	if w.finished {
@@ -142,24 +142,24 @@ func (ws *podWorkers) update(o updateOptions) {
 		if runtimeOnly {
 			return
 		}
-		o.override = nil
+		o.graceOverride = nil
 	case w.terminating:
 		if o.statusFn != nil {
 			w.statusFns = append(w.statusFns, o.statusFn)
 		}
 		grace := w.effectiveGrace(&o)
 		interrupts = interrupts || w.grace != 0 && grace != w.grace
-		w.grace, o.override = grace, &w.grace
+		w.grace, o.graceOverride = grace, &w.grace
 	default:
-		o.override = nil
+		o.graceOverride = nil
 	}
 	w.dirty = true
 	w.pending = &o
 	if interrupts && w.working && w.interruptible() && !ws.kl.kernel.Broken("interrupted sync") {
-		w.at.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
+		w.proc.Cancel() // cancel the current sync: its work, such as an image pull, is no longer needed
 		return
 	}
-	w.work()
+	w.ensureRunning()
 }
 
 // interruptible reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
@@ -182,12 +182,12 @@ func (o *updateOptions) podUID() types.UID {
 func (ws *podWorkers) add(uid types.UID, o *updateOptions) *podWorker {
 	w := &podWorker{kl: ws.kl, uid: uid, pod: o.pod}
 	if o.pod != nil {
-		if terminalPhase(o.pod.Status.Phase) && ws.kl.nothingRuns(uid) {
+		if isTerminalPhase(o.pod.Status.Phase) && ws.kl.isStoppedInRuntime(uid) {
 			w.terminating, w.terminated = true, true
 		}
 		if isStatic(o.pod) {
 			w.static, w.fullName = true, fullName(o.pod.Namespace, o.pod.Name)
-			ws.waits[w.fullName] = append(ws.waits[w.fullName], uid)
+			ws.waitingStaticPods[w.fullName] = append(ws.waitingStaticPods[w.fullName], uid)
 		}
 	}
 	ws.byUID[uid] = w
@@ -195,7 +195,7 @@ func (ws *podWorkers) add(uid types.UID, o *updateOptions) *podWorker {
 	return w
 }
 
-func (kl *Kubelet) nothingRuns(uid types.UID) bool {
+func (kl *Kubelet) isStoppedInRuntime(uid types.UID) bool {
 	status, err := kl.runtime.Status(uid)
 	if err != nil {
 		return false
@@ -210,7 +210,7 @@ func (kl *Kubelet) nothingRuns(uid types.UID) bool {
 
 func (w *podWorker) decideTermination(o *updateOptions, runtimeOnly bool) {
 	switch {
-	case runtimeOnly, o.pod.DeletionTimestamp != nil, terminalPhase(o.pod.Status.Phase), o.kind == syncKill:
+	case runtimeOnly, o.pod.DeletionTimestamp != nil, isTerminalPhase(o.pod.Status.Phase), o.kind == syncKill:
 		w.terminating = true
 	}
 }
@@ -226,7 +226,7 @@ func (w *podWorker) effectiveGrace(o *updateOptions) int64 {
 	if o.pod != nil {
 		shorten(o.pod.DeletionGracePeriodSeconds)
 	}
-	shorten(o.override)
+	shorten(o.graceOverride)
 	if !overridden && grace == 0 && o.pod != nil && o.pod.Spec.TerminationGracePeriodSeconds != nil {
 		grace = *o.pod.Spec.TerminationGracePeriodSeconds
 	}
@@ -246,16 +246,16 @@ func (w *podWorker) refresh(pod *corev1.Pod) {
 }
 
 // ensureRunning starts the worker's process unless it is already running. The process exits when no update is pending.
-func (w *podWorker) work() {
+func (w *podWorker) ensureRunning() {
 	if w.working {
 		return
 	}
 	w.working = true
 	w.unqueue()
-	if w.body == nil {
-		w.body = w.loop
+	if w.loopFunc == nil {
+		w.loopFunc = w.loop
 	}
-	w.at = w.kl.scope.Go("pod worker", w.body)
+	w.proc = w.kl.scope.Go("pod worker", w.loopFunc)
 }
 
 // loop processes updates until none is pending (podWorkerLoop). If its process was canceled, it starts a new one for
@@ -263,16 +263,16 @@ func (w *podWorker) work() {
 func (w *podWorker) loop(p *sim.Proc) {
 	more := true
 	for more && !p.Canceled() && w.pending != nil && w.kl.workers.byUID[w.uid] == w {
-		more = w.turn(p)
+		more = w.processPending(p)
 	}
-	w.working, w.at = false, nil
+	w.working, w.proc = false, nil
 	if p.Canceled() && w.pending != nil && w.kl.workers.byUID[w.uid] == w {
-		w.work()
+		w.ensureRunning()
 	}
 }
 
 // processPending processes the pending update. It returns false if the worker cannot continue for now.
-func (w *podWorker) turn(p *sim.Proc) bool {
+func (w *podWorker) processPending(p *sim.Proc) bool {
 	ws := &w.kl.workers
 	o := w.pending
 	w.pending = nil
@@ -289,7 +289,7 @@ func (w *podWorker) turn(p *sim.Proc) bool {
 		}
 		w.started = true
 	}
-	w.remember(o)
+	w.mergeLastUpdate(o)
 	err, phaseTransition := w.process(p, o)
 	if w.finished {
 		return false
@@ -300,15 +300,15 @@ func (w *podWorker) turn(p *sim.Proc) bool {
 
 // mergeLastUpdate saves the latest pod and mirror pod for later updates that only ask for a kill, like the upstream
 // method of the same name.
-func (w *podWorker) remember(o *updateOptions) {
-	w.asked = true
+func (w *podWorker) mergeLastUpdate(o *updateOptions) {
+	w.hasActiveUpdate = true
 	if o.pod != nil {
 		w.pod, w.active.pod = o.pod, o.pod
 	}
 	if o.mirror != nil {
 		w.active.mirror = o.mirror
 	}
-	w.active.override = o.override
+	w.active.graceOverride = o.graceOverride
 	if o.orphan != nil {
 		w.active.orphan = o.orphan
 	}
@@ -319,7 +319,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	if o.orphan != nil {
 		if err = kl.syncTerminatingRuntimePod(p, o.orphan); err == nil {
 			w.terminated, w.finished = true, true
-			kl.housekeepingSoon()
+			kl.scheduleHousekeeping()
 		}
 		return err, false
 	}
@@ -333,7 +333,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 		if err = kl.syncTerminatedPod(p, w, o.pod, status); err == nil {
 			w.finished = true
 			kl.workers.release(w)
-			kl.housekeepingSoon()
+			kl.scheduleHousekeeping()
 		}
 	case w.terminating:
 		fns := w.statusFns
@@ -345,7 +345,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 		terminal, relist, err = kl.syncPod(p, w, o, status)
 		w.synced = true
 		w.lastSync = p.Now()
-		w.fresh = false
+		w.relisted = false
 		if terminal {
 			w.terminating, phaseTransition = true, true
 			w.grace = w.effectiveGrace(&updateOptions{pod: o.pod})
@@ -357,7 +357,7 @@ func (w *podWorker) process(p *sim.Proc, o *updateOptions) (err error, phaseTran
 	}
 	w.synced = true
 	w.lastSync = p.Now()
-	w.fresh = false
+	w.relisted = false
 	return err, phaseTransition
 }
 
@@ -369,7 +369,7 @@ func (w *podWorker) complete(phaseTransition bool, err error) {
 	case phaseTransition: // proceed to the next lifecycle state immediately (requeueLastPodUpdate)
 		if w.pending == nil {
 			again := w.active
-			again.override, again.cause = &w.grace, kl.kernel.Cause()
+			again.graceOverride, again.cause = &w.grace, kl.kernel.Cause()
 			w.pending = &again
 		}
 	case err == nil:
@@ -382,16 +382,16 @@ func (w *podWorker) complete(phaseTransition bool, err error) {
 // retryAfter returns the delay before a failed sync is retried.
 func (kl *Kubelet) retryAfter(err error) time.Duration {
 	var expiry *backoffError
-	if errors.As(err, &expiry) && kl.options.Release.RestartAtExpiry {
+	if errors.As(err, &expiry) && kl.options.Release.RestartAtBackoffExpiry {
 		return min(max(expiry.until.Sub(kl.kernel.Now()), 0), kl.config.syncFrequency)
 	}
 	return backOffPeriod
 }
 
 // desiredPod returns the pod as its source currently defines it, or nil if no source has it.
-func (w *podWorker) wanted() *corev1.Pod {
+func (w *podWorker) desiredPod() *corev1.Pod {
 	if w.known == nil || w.known.pod == nil {
-		w.known = w.kl.known.byUID[w.uid]
+		w.known = w.kl.podManager.byUID[w.uid]
 		if w.known == nil {
 			return nil
 		}
@@ -403,7 +403,7 @@ func (w *podWorker) wanted() *corev1.Pod {
 // next one, because every input of a sync notifies the worker when it changes.
 func (w *podWorker) Run() {
 	kl := w.kl
-	pod := w.wanted()
+	pod := w.desiredPod()
 	if pod == nil {
 		pod = w.pod
 	}
@@ -414,9 +414,9 @@ func (w *podWorker) Run() {
 		w.enqueue(kl.rand().Jitter(kl.config.syncFrequency, 500))
 		return
 	}
-	mirror := kl.known.mirrorOf(pod)
+	mirror := kl.podManager.mirrorOf(pod)
 	if w.pending != nil {
-		w.work()
+		w.ensureRunning()
 		return
 	}
 	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: mirror})
@@ -424,7 +424,7 @@ func (w *podWorker) Run() {
 
 // allowStart reports whether a pod can start now, and whether it can ever start. A static pod must wait until no other
 // pod with its name is running (allowPodStart).
-func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (can, ever bool) {
+func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (canStart, canEverStart bool) {
 	if o.pod == nil {
 		return false, false
 	}
@@ -442,27 +442,27 @@ func (ws *podWorkers) allowStart(w *podWorker, o *updateOptions) (can, ever bool
 }
 
 func (ws *podWorkers) allowStaticStart(w *podWorker) bool {
-	if running, ok := ws.starts[w.fullName]; ok {
+	if running, ok := ws.startedStaticPods[w.fullName]; ok {
 		return running == w.uid
 	}
-	waiting := ws.waits[w.fullName]
+	waiting := ws.waitingStaticPods[w.fullName]
 	for i, uid := range waiting {
 		first := ws.byUID[uid]
 		if first == nil || first.terminating {
 			continue // this pod will never start
 		}
 		if first != w {
-			ws.waits[w.fullName] = waiting[i:]
+			ws.waitingStaticPods[w.fullName] = waiting[i:]
 			return false
 		}
 		waiting = waiting[i+1:]
 		break
 	}
-	ws.waits[w.fullName] = waiting
+	ws.waitingStaticPods[w.fullName] = waiting
 	if len(waiting) == 0 {
-		delete(ws.waits, w.fullName)
+		delete(ws.waitingStaticPods, w.fullName)
 	}
-	ws.starts[w.fullName] = w.uid
+	ws.startedStaticPods[w.fullName] = w.uid
 	return true
 }
 
@@ -472,13 +472,13 @@ func (w *podWorker) cleanupUnstarted() {
 	w.terminated = true
 	w.finished = true
 	w.kl.workers.release(w)
-	w.kl.housekeepingSoon()
+	w.kl.scheduleHousekeeping()
 }
 
 // release allows the next static pod with the same name to start.
 func (ws *podWorkers) release(w *podWorker) {
-	if ws.starts[w.fullName] == w.uid {
-		delete(ws.starts, w.fullName)
+	if ws.startedStaticPods[w.fullName] == w.uid {
+		delete(ws.startedStaticPods, w.fullName)
 	}
 }
 

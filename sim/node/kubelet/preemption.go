@@ -19,17 +19,17 @@ type shortage struct {
 	requested, used, capacity int64
 }
 
-func (s *shortage) refusal() *refusal {
-	return &refusal{"OutOf" + string(s.name), fmt.Sprintf(
+func (s *shortage) rejection() *rejection {
+	return &rejection{"OutOf" + string(s.name), fmt.Sprintf(
 		"Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d",
 		s.name, s.requested, s.used, s.capacity)}
 }
 
 // preemptAndAdmit kills other pods to free resources for a critical pod, and then admits it.
-func (kl *Kubelet) makeRoom(pod *corev1.Pod, lacks []shortage) {
-	victims, missing := kl.preempted(pod, lacks)
+func (kl *Kubelet) preemptAndAdmit(pod *corev1.Pod, shortages []shortage) {
+	victims, missing := kl.selectVictims(pod, shortages)
 	if missing != "" {
-		kl.reject(pod, &refusal{"UnexpectedAdmissionError", "Unexpected error while attempting to recover from admission " +
+		kl.reject(pod, &rejection{"UnexpectedAdmissionError", "Unexpected error while attempting to recover from admission " +
 			"failure: preemption: error finding a set of pods to preempt: no set of running pods found to reclaim resources: " +
 			missing})
 		return
@@ -37,26 +37,26 @@ func (kl *Kubelet) makeRoom(pod *corev1.Pod, lacks []shortage) {
 	kl.scope.Go("preemption", func(p *sim.Proc) {
 		const message = "Preempted in order to admit critical pod"
 		for _, w := range victims {
-			kl.record(w.pod, corev1.EventTypeWarning, "Preempting", message, sim.Event{Level: storyFor(w.pod)})
-			kl.killNow(p, w, nil, kl.disrupted("Preempting", message,
+			kl.record(w.pod, corev1.EventTypeWarning, "Preempting", message, sim.Event{Level: traceLevelFor(w.pod)})
+			kl.killNow(p, w, nil, kl.disruptedStatusFunc("Preempting", message,
 				"Pod was preempted by Kubelet to accommodate a critical pod."))
 		}
-		if kl.known.get(pod.UID) != nil {
-			kl.admitted(pod)
+		if kl.podManager.get(pod.UID) != nil {
+			kl.dispatchAdmitted(pod)
 		}
 	})
 }
 
 // selectVictims chooses as few pods as possible to preempt, preferring BestEffort over Burstable over Guaranteed pods.
 // If even all candidates would not free enough, missing describes the remaining shortage.
-func (kl *Kubelet) preempted(pod *corev1.Pod, lacks []shortage) (victims []*podWorker, missing string) {
-	needs := make([]need, len(lacks))
-	for i, s := range lacks {
-		needs[i] = need{s.name, s.requested - (s.capacity - s.used)}
+func (kl *Kubelet) selectVictims(pod *corev1.Pod, shortages []shortage) (victims []*podWorker, missing string) {
+	needs := make([]admissionRequirement, len(shortages))
+	for i, s := range shortages {
+		needs[i] = admissionRequirement{s.name, s.requested - (s.capacity - s.used)}
 	}
 	classes := map[corev1.PodQOSClass][]*podWorker{}
 	var all []*podWorker
-	for _, known := range kl.known.order {
+	for _, known := range kl.podManager.order {
 		w := kl.workers.get(known.pod.UID)
 		if w == nil || w.terminated || !preemptable(pod, known.pod) {
 			continue
@@ -71,34 +71,34 @@ func (kl *Kubelet) preempted(pod *corev1.Pod, lacks []shortage) (victims []*podW
 		}
 		return nil, missing + "]"
 	}
-	cheap := classes[corev1.PodQOSBestEffort]
-	middle := classes[corev1.PodQOSBurstable]
-	dear := classes[corev1.PodQOSGuaranteed]
-	dear = closest(dear, subtract(subtract(needs, cheap), middle))
-	middle = closest(middle, subtract(subtract(needs, cheap), dear))
-	cheap = closest(cheap, subtract(subtract(needs, middle), dear))
-	return slices.Concat(cheap, middle, dear), ""
+	bestEffort := classes[corev1.PodQOSBestEffort]
+	burstable := classes[corev1.PodQOSBurstable]
+	guaranteed := classes[corev1.PodQOSGuaranteed]
+	guaranteed = selectByDistance(guaranteed, subtract(subtract(needs, bestEffort), burstable))
+	burstable = selectByDistance(burstable, subtract(subtract(needs, bestEffort), guaranteed))
+	bestEffort = selectByDistance(bestEffort, subtract(subtract(needs, burstable), guaranteed))
+	return slices.Concat(bestEffort, burstable, guaranteed), ""
 }
 
 // preemptable reports whether pod may be preempted in favor of preemptor (kubetypes.Preemptable).
-func preemptable(by, pod *corev1.Pod) bool {
-	if isCritical(by) && !isCritical(pod) {
+func preemptable(preemptor, pod *corev1.Pod) bool {
+	if isCritical(preemptor) && !isCritical(pod) {
 		return true
 	}
-	return by.Spec.Priority != nil && pod.Spec.Priority != nil && *by.Spec.Priority > *pod.Spec.Priority
+	return preemptor.Spec.Priority != nil && pod.Spec.Priority != nil && *preemptor.Spec.Priority > *pod.Spec.Priority
 }
 
 // admissionRequirement is the amount of a resource that must be freed, like the upstream type of the same name.
-type need struct {
+type admissionRequirement struct {
 	name     corev1.ResourceName
 	quantity int64
 }
 
 // subtract returns the requirements that remain after the given pods are removed.
-func subtract(needs []need, pods []*podWorker) (left []need) {
+func subtract(needs []admissionRequirement, pods []*podWorker) (left []admissionRequirement) {
 	for _, n := range needs {
 		for _, w := range pods {
-			n.quantity -= amount(w.pod, n.name)
+			n.quantity -= requestedAmount(w.pod, n.name)
 		}
 		if n.quantity > 0 {
 			left = append(left, n)
@@ -109,13 +109,13 @@ func subtract(needs []need, pods []*podWorker) (left []need) {
 
 // selectByDistance picks pods until all requirements are met. Each step takes the pod that leaves the least to free,
 // and the smaller pod in a tie (getPodsToPreemptByDistance).
-func closest(pods []*podWorker, needs []need) (chosen []*podWorker) {
+func selectByDistance(pods []*podWorker, needs []admissionRequirement) (chosen []*podWorker) {
 	pods = slices.Clone(pods)
 	for len(needs) > 0 && len(pods) > 0 {
 		best := 0
 		for i := range pods {
 			a, b := distance(pods[i].pod, needs), distance(pods[best].pod, needs)
-			if a < b || a == b && smaller(pods[i].pod, pods[best].pod) {
+			if a < b || a == b && hasSmallerRequest(pods[i].pod, pods[best].pod) {
 				best = i
 			}
 		}
@@ -128,9 +128,9 @@ func closest(pods []*podWorker, needs []need) (chosen []*podWorker) {
 
 // distance returns the sum of the squared fractions of each requirement that would remain after removing pod. The
 // fractions are in millionths.
-func distance(pod *corev1.Pod, needs []need) (sum int64) {
+func distance(pod *corev1.Pod, needs []admissionRequirement) (sum int64) {
 	for _, n := range needs {
-		if left := n.quantity - amount(pod, n.name); left > 0 {
+		if left := n.quantity - requestedAmount(pod, n.name); left > 0 {
 			part := left / max(n.quantity/1_000_000, 1)
 			if n.quantity < 1_000_000 {
 				part = left * 1_000_000 / n.quantity
@@ -141,9 +141,9 @@ func distance(pod *corev1.Pod, needs []need) (sum int64) {
 	return sum
 }
 
-func smaller(a, b *corev1.Pod) bool {
+func hasSmallerRequest(a, b *corev1.Pod) bool {
 	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceCPU} {
-		if x, y := amount(a, name), amount(b, name); x != y {
+		if x, y := requestedAmount(a, name), requestedAmount(b, name); x != y {
 			return x < y
 		}
 	}
@@ -152,11 +152,11 @@ func smaller(a, b *corev1.Pod) bool {
 
 // requestedAmount returns a pod's request for a resource as an integer. CPU is in millicores, and each pod counts as 1
 // toward the pods resource.
-func amount(pod *corev1.Pod, name corev1.ResourceName) int64 {
+func requestedAmount(pod *corev1.Pod, name corev1.ResourceName) int64 {
 	if name == corev1.ResourcePods {
 		return 1
 	}
-	asked := request(pod, name)
+	asked := podRequest(pod, name)
 	if name == corev1.ResourceCPU {
 		return asked.MilliValue()
 	}

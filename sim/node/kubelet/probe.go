@@ -43,22 +43,22 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		return
 	}
 	if name := portName(w.spec); name != "" && w.port(pod) == 0 { // a probe of an unknown named port is an error, and its result is discarded
-		kl.recordIn(of{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
+		kl.recordForContainer(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
 			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.Detail})
 		w.schedule(kl.kernel.Now())
 		return
 	}
 	if run.Process() != nil && w.spec.HTTPGet != nil {
-		w.ask(pod, run)
+		w.sendHTTPProbe(pod, run)
 		return
 	}
-	if w.spec.Exec != nil && run.Plays(w.spec.Exec.Command) {
-		w.execute(pod, run)
+	if w.spec.Exec != nil && run.CanSimulate(w.spec.Exec.Command) {
+		w.runExecProbe(pod, run)
 		return
 	}
-	result, message := w.outcome(pod, run)
-	w.answered(pod, result, message)
-	w.again(run, result)
+	result, message := w.computeResult(pod, run)
+	w.handleResult(pod, result, message)
+	w.scheduleNextProbe(run, result)
 }
 
 // runOf returns the container run with the given status ID in a pod, or nil.
@@ -76,16 +76,16 @@ func (kl *Kubelet) runOf(uid types.UID, id string) *containerd.Container {
 }
 
 // scheduleNextProbe schedules the next probe whose result could matter.
-func (w *probeWorker) again(run *containerd.Container, result probeResult) {
+func (w *probeWorker) scheduleNextProbe(run *containerd.Container, result probeResult) {
 	if w.stopped || w.onHold {
 		return
 	}
 	now := w.kl.kernel.Now()
-	settled := result == success && w.kl.probes.results[w.kind][w.container] == success
-	if settled && run != nil && run.Process() != nil && w.spec.HTTPGet != nil && w.rest() {
+	settled := result == success && w.kl.probes.results[w.kind][w.containerID] == success
+	if settled && run != nil && run.Process() != nil && w.spec.HTTPGet != nil && w.quiesce() {
 		return
 	}
-	if !settled || run == nil || !w.steady(run) {
+	if !settled || run == nil || !w.isStable(run) {
 		w.schedule(now)
 		return
 	}
@@ -96,38 +96,38 @@ func (w *probeWorker) again(run *containerd.Container, result probeResult) {
 
 // isStable reports whether a successful probe will keep succeeding until the container's next change or a call to
 // Resume.
-func (w *probeWorker) steady(run *containerd.Container) bool {
+func (w *probeWorker) isStable(run *containerd.Container) bool {
 	switch {
 	case run.Process() != nil:
 		return false
 	case w.spec.Exec != nil:
-		return !run.Plays(w.spec.Exec.Command)
+		return !run.CanSimulate(w.spec.Exec.Command)
 	}
 	pod := w.pod()
-	return pod != nil && run.ServerAt(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.Steady(w))
+	return pod != nil && run.ServerAt(w.port(pod)) == run && (w.spec.HTTPGet == nil || run.HasStableResponses(w))
 }
 
 // quiesce tries to suspend the probing of a healthy component until Resume is called, and reports whether it is
 // suspended.
-func (w *probeWorker) rest() bool {
-	w.resting = w.resting || w.kl.machine.Datacenter().Rest(w)
-	return w.resting
+func (w *probeWorker) quiesce() bool {
+	w.quiesced = w.quiesced || w.kl.machine.Datacenter().Quiesce(w)
+	return w.quiesced
 }
 
 // Resume restarts probing at the worker's next tick.
 func (w *probeWorker) Resume() {
-	rested := w.resting
-	w.resting = false
+	rested := w.quiesced
+	w.quiesced = false
 	if !w.probing && (!w.timer.Pending() || !rested) {
 		w.schedule(w.kl.kernel.Now())
 	}
 }
 
 // runExecProbe runs the probe's command in the container.
-func (w *probeWorker) execute(pod *corev1.Pod, run *containerd.Container) {
+func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 	w.probing = true
 	w.kl.process.Go("probe", func(p *sim.Proc) {
-		e, ended := run.Examine(p, w.spec.Exec.Command, w.timeout())
+		e, ended := run.ExecProbe(p, w.spec.Exec.Command, w.timeout())
 		result, message := success, ""
 		switch {
 		case !ended:
@@ -136,19 +136,19 @@ func (w *probeWorker) execute(pod *corev1.Pod, run *containerd.Container) {
 			result, message = failure, e.Stdout+e.Stderr
 		}
 		w.probing = false
-		w.answered(pod, result, message)
-		w.again(run, result)
+		w.handleResult(pod, result, message)
+		w.scheduleNextProbe(run, result)
 	})
 }
 
 // computeResult returns the probe's result for an unsimulated server, based on its configured behavior.
-func (w *probeWorker) outcome(pod *corev1.Pod, run *containerd.Container) (probeResult, string) {
+func (w *probeWorker) computeResult(pod *corev1.Pod, run *containerd.Container) (probeResult, string) {
 	if w.spec.Exec != nil {
-		if err := run.NotFound(w.spec.Exec.Command[0]); err != nil {
+		if err := run.CheckExecutable(w.spec.Exec.Command[0]); err != nil {
 			return failure, fmt.Sprintf("OCI runtime exec failed: exec failed: unable to start container process: %v: unknown",
 				err)
 		}
-		if !w.isAnswered(run) {
+		if !w.serverPasses(run) {
 			return failure, "not ok"
 		}
 		return success, ""
@@ -157,35 +157,35 @@ func (w *probeWorker) outcome(pod *corev1.Pod, run *containerd.Container) (probe
 	address := fmt.Sprintf("%s:%d", w.podIP(), port)
 	server := run.ServerAt(port)
 	switch refused := "dial tcp " + address + ": connect: connection refused"; {
-	case w.spec.GRPC != nil && (server == nil || !server.Speaks("grpc") || !w.isAnswered(server)):
+	case w.spec.GRPC != nil && (server == nil || !server.SupportsProtocol("grpc") || !w.serverPasses(server)):
 		return failure, fmt.Sprintf("timeout: failed to connect service %q within %s: context deadline exceeded", address,
 			w.timeout())
 	case w.spec.HTTPGet != nil && server == nil:
 		return failure, fmt.Sprintf("Get %q: %s", w.url(address), refused)
 	case w.spec.HTTPGet != nil:
-		return w.get(server, address)
-	case server == nil || !w.isAnswered(server):
+		return w.httpResult(server, address)
+	case server == nil || !w.serverPasses(server):
 		return failure, refused
 	}
 	return success, ""
 }
 
 // serverPasses reports whether a server currently passes this kind of probe.
-func (w *probeWorker) isAnswered(server *containerd.Container) bool {
+func (w *probeWorker) serverPasses(server *containerd.Container) bool {
 	if w.kind == readiness {
-		return server.Answers(w.kl.kernel.Now())
+		return server.IsReadyAt(w.kl.kernel.Now())
 	}
-	return server.AnswersLiveness(w.kl.kernel.Now())
+	return server.IsLiveAt(w.kl.kernel.Now())
 }
 
 // httpResult returns the result of an HTTP probe that reaches a server.
-func (w *probeWorker) get(server *containerd.Container, address string) (probeResult, string) {
+func (w *probeWorker) httpResult(server *containerd.Container, address string) (probeResult, string) {
 	switch status := server.Get(w.spec.HTTPGet.Path).Status; {
-	case !w.isAnswered(server):
+	case !w.serverPasses(server):
 		return failure, "HTTP probe failed with statuscode: 503"
 	case status == 0:
 		return failure, fmt.Sprintf("Get %q: EOF", w.url(address))
-	case w.spec.HTTPGet.Scheme == corev1.URISchemeHTTPS && !server.Speaks("https"):
+	case w.spec.HTTPGet.Scheme == corev1.URISchemeHTTPS && !server.SupportsProtocol("https"):
 		return failure, fmt.Sprintf("Get %q: http: server gave HTTP response to HTTPS client", w.url(address))
 	case status >= statusBadRequest:
 		return failure, fmt.Sprintf("HTTP probe failed with statuscode: %d", status)
@@ -224,7 +224,7 @@ func portName(probe *corev1.Probe) string {
 
 // probePort returns the port number that a probe connects to, or 0 if the probe is nil, has no port, or names an
 // unknown one.
-func probePort(probe *corev1.Probe, of *corev1.Container) int {
+func probePort(probe *corev1.Probe, container *corev1.Container) int {
 	var port int32
 	var name string
 	switch {
@@ -236,10 +236,10 @@ func probePort(probe *corev1.Probe, of *corev1.Container) int {
 	case probe.GRPC != nil:
 		port = probe.GRPC.Port
 	}
-	if name == "" || of == nil {
+	if name == "" || container == nil {
 		return int(port)
 	}
-	for _, p := range of.Ports {
+	for _, p := range container.Ports {
 		if p.Name == name {
 			return int(p.ContainerPort)
 		}
@@ -265,7 +265,7 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 
 // sendHTTPProbe sends the probe to a simulated component. If a tick passes while it is in flight, the next probe runs
 // immediately.
-func (w *probeWorker) ask(pod *corev1.Pod, run *containerd.Container) {
+func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) {
 	kl := w.kl
 	address := w.address(pod)
 	begun := kl.kernel.Now()
@@ -274,26 +274,26 @@ func (w *probeWorker) ask(pod *corev1.Pod, run *containerd.Container) {
 		w.request = &api.Request{Verb: api.Get, Path: w.spec.HTTPGet.Path, User: "system:anonymous",
 			UserAgent: kl.probes.userAgent}
 	}
-	kl.probes.web.get().Start(address, w.request, w.timeout(), func(answer any, err error) {
+	kl.probes.transport.get().Start(address, w.request, w.timeout(), func(answer any, err error) {
 		w.probing = false
-		result, message := w.judge(answer, err, address)
-		w.answered(pod, result, message)
+		result, message := w.interpretResponse(answer, err, address)
+		w.handleResult(pod, result, message)
 		if w.stopped || w.onHold {
 			return
 		}
-		if tick := nextTick(w.base, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
+		if tick := nextTick(w.tickBase, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
 			w.timer.Stop()
 			w.timer = kl.scope.AfterRun(0, "probe", w)
 			return
 		}
-		w.again(run, result)
+		w.scheduleNextProbe(run, result)
 	})
 }
 
 // interpretResponse converts an HTTP response to a probe result. Statuses 200 to 399 are healthy
 // (pkg/probe/http/http.go).
-func (w *probeWorker) judge(answer any, err error, address string) (probeResult, string) {
-	response, ok := answer.(hardware.HTTPAnswer)
+func (w *probeWorker) interpretResponse(answer any, err error, address string) (probeResult, string) {
+	response, ok := answer.(hardware.HTTPResponse)
 	status := 0
 	if ok {
 		status, _ = response.HTTPStatus()

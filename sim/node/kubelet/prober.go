@@ -37,33 +37,33 @@ const (
 
 // proberManager holds the probe workers and the current probe results of each container.
 type proberManager struct {
-	kl      *Kubelet
-	byPod   map[types.UID][]*probeWorker
-	results [3]map[string]probeResult // the current results, indexed by probe type and container ID
-	web     probeTransport
+	kl        *Kubelet
+	byPod     map[types.UID][]*probeWorker
+	results   [3]map[string]probeResult // the current results, indexed by probe type and container ID
+	transport probeTransport
 
 	userAgent string
 }
 
 // probeWorker runs one probe of one container.
 type probeWorker struct {
-	kl        *Kubelet
-	uid       types.UID
-	kind      probeType
-	name      string // the container's name
-	initial   bool   // the container is an init container
-	spec      *corev1.Probe
-	base      sim.Time // the time of one tick, from which all other ticks are derived
-	container string   // the ID of the container run being probed
-	last      probeResult
-	run       int // how many consecutive probes have returned lastResult
-	onHold    bool
-	stopped   bool
-	probing   bool
-	resting   bool
-	target    string       // the cached host:port of a simulated component
-	request   *api.Request // the HTTP request, reused for every probe
-	timer     sim.Timer
+	kl          *Kubelet
+	uid         types.UID
+	kind        probeType
+	name        string // the container's name
+	isInit      bool   // the container is an init container
+	spec        *corev1.Probe
+	tickBase    sim.Time // the time of one tick, from which all other ticks are derived
+	containerID string   // the ID of the container run being probed
+	lastResult  probeResult
+	resultRun   int // how many consecutive probes have returned lastResult
+	onHold      bool
+	stopped     bool
+	probing     bool
+	quiesced    bool
+	target      string       // the cached host:port of a simulated component
+	request     *api.Request // the HTTP request, reused for every probe
+	timer       sim.Timer
 }
 
 func (m *proberManager) init(kl *Kubelet) {
@@ -71,7 +71,7 @@ func (m *proberManager) init(kl *Kubelet) {
 	for i := range m.results {
 		m.results[i] = map[string]probeResult{}
 	}
-	m.web.init(kl)
+	m.transport.init(kl)
 	m.userAgent = "kube-probe/" + kl.options.Release.MinorVersion()[1:]
 }
 
@@ -87,20 +87,20 @@ func (m *proberManager) add(w *podWorker, pod *corev1.Pod) {
 	}
 }
 
-func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, initial bool) {
+func (m *proberManager) addContainer(w *podWorker, c *corev1.Container, isInit bool) {
 	specs := [...]*corev1.Probe{liveness: c.LivenessProbe, readiness: c.ReadinessProbe, startup: c.StartupProbe}
 	for kind, spec := range specs {
 		kind := probeType(kind)
 		if spec == nil || kind == startup && !m.kl.options.Release.StartupProbes || m.worker(w.uid, c.Name, kind) != nil {
 			continue
 		}
-		worker := &probeWorker{kl: m.kl, uid: w.uid, kind: kind, name: c.Name, initial: initial, spec: spec}
+		worker := &probeWorker{kl: m.kl, uid: w.uid, kind: kind, name: c.Name, isInit: isInit, spec: spec}
 		m.byPod[w.uid] = append(m.byPod[w.uid], worker)
-		worker.base = m.kl.kernel.Now()
-		if period := worker.period(); period > m.kl.kernel.Now().Sub(m.kl.began) {
-			worker.base = worker.base.Add(m.kl.rand().Between(0, period))
+		worker.tickBase = m.kl.kernel.Now()
+		if period := worker.period(); period > m.kl.kernel.Now().Sub(m.kl.startedAt) {
+			worker.tickBase = worker.tickBase.Add(m.kl.rand().Between(0, period))
 		}
-		worker.timer = m.kl.scope.AtRun(worker.base, "probe", worker)
+		worker.timer = m.kl.scope.AtRun(worker.tickBase, "probe", worker)
 	}
 }
 
@@ -133,8 +133,8 @@ func (w *probeWorker) stop() {
 	w.stopped = true
 	w.timer.Stop()
 	m := &w.kl.probes
-	if w.container != "" {
-		delete(m.results[w.kind], w.container)
+	if w.containerID != "" {
+		delete(m.results[w.kind], w.containerID)
 	}
 	list := m.byPod[w.uid]
 	for i, other := range list {
@@ -151,12 +151,12 @@ func (w *probeWorker) stop() {
 
 // hasFailed reports whether the current result of a container's probe is a failure. id is the container ID from the
 // pod's status.
-func (m *proberManager) failed(id string, kind probeType) bool {
+func (m *proberManager) hasFailed(id string, kind probeType) bool {
 	return m.results[kind][id] == failure
 }
 
 // sidecarStarted reports whether a sidecar has passed its startup probe, so that the next container may start.
-func (m *proberManager) started(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
+func (m *proberManager) sidecarStarted(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container) bool {
 	if m.worker(pod.UID, spec.Name, startup) == nil {
 		return true
 	}
@@ -208,7 +208,7 @@ func hasReadinessProbe(pod *corev1.Pod, name string) bool {
 // keepReady preserves the readiness that the API server shows for a container that predates this kubelet, until the
 // container has been probed (setReadyStateOnKubeletRestart, from v1.35).
 func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, known, probed bool) {
-	if m.kl.options.Release.Minor < 35 || !m.beforeRestart(s) {
+	if m.kl.options.Release.Minor < 35 || !m.startedBeforeKubelet(s) {
 		return
 	}
 	if !known {
@@ -228,8 +228,8 @@ func (m *proberManager) keepReady(pod *corev1.Pod, s *corev1.ContainerStatus, kn
 // 10s: upstream's kubeletRestartGracePeriod (pkg/kubelet/prober/prober_manager.go).
 const restartGrace = 10 * time.Second
 
-func (m *proberManager) beforeRestart(s *corev1.ContainerStatus) bool {
-	began := m.kl.machine.Clock().Now().Add(-m.kl.kernel.Now().Sub(m.kl.began))
+func (m *proberManager) startedBeforeKubelet(s *corev1.ContainerStatus) bool {
+	began := m.kl.machine.Clock().Now().Add(-m.kl.kernel.Now().Sub(m.kl.startedAt))
 	return s.State.Running != nil && s.State.Running.StartedAt.Time.Before(began.Add(-restartGrace))
 }
 
@@ -269,7 +269,7 @@ func (w *probeWorker) timeout() time.Duration {
 	return time.Duration(w.spec.TimeoutSeconds) * time.Second
 }
 
-func threshold(n, otherwise int32) int {
+func thresholdOrDefault(n, otherwise int32) int {
 	if n <= 0 {
 		n = otherwise
 	}
@@ -282,22 +282,22 @@ func (w *probeWorker) schedule(t sim.Time) {
 		return
 	}
 	w.timer.Stop()
-	w.timer = w.kl.scope.AtRun(nextTick(w.base, t.Add(time.Nanosecond), w.period()), "probe", w)
+	w.timer = w.kl.scope.AtRun(nextTick(w.tickBase, t.Add(time.Nanosecond), w.period()), "probe", w)
 }
 
 // trigger runs the probe immediately and restarts its ticker (manualTriggerCh).
 func (w *probeWorker) trigger() {
-	if w.stopped || w.probing || w.kl.kernel.Now() < w.base {
+	if w.stopped || w.probing || w.kl.kernel.Now() < w.tickBase {
 		return
 	}
-	w.base = w.kl.kernel.Now().Add(manualDelay)
+	w.tickBase = w.kl.kernel.Now().Add(manualTriggerDelay)
 	w.timer.Stop()
-	w.timer = w.kl.scope.AtRun(w.base, "probe", w)
+	w.timer = w.kl.scope.AtRun(w.tickBase, "probe", w)
 }
 
 // manualTriggerDelay is the delay before a triggered probe runs, because upstream runs it on a different goroutine than
 // the status update. An estimate; not measured.
-const manualDelay = time.Millisecond
+const manualTriggerDelay = time.Millisecond
 
 // Run handles one tick of the probe worker (doProbe).
 func (w *probeWorker) Run() {
@@ -310,34 +310,34 @@ func (w *probeWorker) Run() {
 	if status == nil || pod == nil {
 		return // statusChanged wakes the worker later
 	}
-	if terminalPhase(status.Phase) {
+	if isTerminalPhase(status.Phase) {
 		w.stop()
 		return
 	}
-	s := statusOf(status.ContainerStatuses, w.name)
+	s := findContainerStatus(status.ContainerStatuses, w.name)
 	if s == nil {
-		s = statusOf(status.InitContainerStatuses, w.name)
+		s = findContainerStatus(status.InitContainerStatuses, w.name)
 	}
 	if s == nil || s.ContainerID == "" {
 		return
 	}
-	if w.container != s.ContainerID && w.adopt(s) {
+	if w.containerID != s.ContainerID && w.adopt(s) {
 		w.timer.Stop() // delay the probe briefly, so that the changed status is posted first
-		w.timer = kl.scope.AtRun(now.Add(manualDelay), "probe", w)
+		w.timer = kl.scope.AtRun(now.Add(manualTriggerDelay), "probe", w)
 		return
 	}
 	if w.onHold {
 		return
 	}
 	if s.State.Running == nil {
-		w.set(failure)
-		if s.State.Terminated != nil && pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !w.initial {
+		w.setResult(failure)
+		if s.State.Terminated != nil && pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !w.isInit {
 			w.stop()
 		}
 		return
 	}
 	if pod.DeletionTimestamp != nil && w.kind != readiness {
-		w.set(success)
+		w.setResult(success)
 		w.stop()
 		return
 	}
@@ -365,63 +365,63 @@ func (w *probeWorker) pod() *corev1.Pod {
 // Started state until it has been probed; adopt returns true in that case.
 func (w *probeWorker) adopt(s *corev1.ContainerStatus) (withdrawn bool) {
 	m := &w.kl.probes
-	if w.container != "" {
-		delete(m.results[w.kind], w.container)
+	if w.containerID != "" {
+		delete(m.results[w.kind], w.containerID)
 	}
-	w.container, w.onHold = s.ContainerID, false
-	if m.kl.options.Release.Minor >= 35 && m.beforeRestart(s) {
-		if w.initial && w.kind == startup && s.Started != nil && *s.Started {
-			m.results[w.kind][w.container] = success // the containers after a sidecar depend on this result
+	w.containerID, w.onHold = s.ContainerID, false
+	if m.kl.options.Release.Minor >= 35 && m.startedBeforeKubelet(s) {
+		if w.isInit && w.kind == startup && s.Started != nil && *s.Started {
+			m.results[w.kind][w.containerID] = success // the containers after a sidecar depend on this result
 		}
 		return false
 	}
 	first := [...]probeResult{liveness: success, readiness: failure, startup: unknown}[w.kind]
 	if w.kind == readiness && s.Ready || w.kind == startup && s.Started != nil && *s.Started {
-		w.set(first)
+		w.setResult(first)
 		return true
 	}
-	m.results[w.kind][w.container] = first
+	m.results[w.kind][w.containerID] = first
 	return false
 }
 
 // handleResult applies the success and failure thresholds to a probe's outcome, and updates the current result.
-func (w *probeWorker) answered(pod *corev1.Pod, result probeResult, message string) {
+func (w *probeWorker) handleResult(pod *corev1.Pod, result probeResult, message string) {
 	if w.stopped {
 		return
 	}
 	if result == failure {
 		trace := sim.Event{Level: sim.Detail, Details: sim.Details{How: w.kind.String(), Name: w.name}}
-		if result != w.last {
-			trace.Level = storyFor(pod)
+		if result != w.lastResult {
+			trace.Level = traceLevelFor(pod)
 		}
-		w.kl.kernel.Because(w.kl.recordIn(of{pod, w.name}, corev1.EventTypeWarning, "Unhealthy",
+		w.kl.kernel.Because(w.kl.recordForContainer(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy",
 			w.kind.String()+" probe failed: "+message, trace))
 	}
-	if w.last == result {
-		w.run++
+	if w.lastResult == result {
+		w.resultRun++
 	} else {
-		w.last, w.run = result, 1
+		w.lastResult, w.resultRun = result, 1
 	}
-	if result == failure && w.run < threshold(w.spec.FailureThreshold, 3) ||
-		result == success && w.run < threshold(w.spec.SuccessThreshold, 1) && !w.kl.kernel.Broken("success threshold") {
+	if result == failure && w.resultRun < thresholdOrDefault(w.spec.FailureThreshold, 3) ||
+		result == success && w.resultRun < thresholdOrDefault(w.spec.SuccessThreshold, 1) && !w.kl.kernel.Broken("success threshold") {
 		return
 	}
-	w.set(result)
+	w.setResult(result)
 	if w.kind == liveness && result == failure || w.kind == startup {
-		w.onHold, w.run = true, 0
+		w.onHold, w.resultRun = true, 0
 	}
 }
 
 // setResult stores the probe's current result and notifies the sync loop if it changed.
-func (w *probeWorker) set(result probeResult) {
+func (w *probeWorker) setResult(result probeResult) {
 	m := &w.kl.probes
-	if old, ok := m.results[w.kind][w.container]; ok && old == result {
+	if old, ok := m.results[w.kind][w.containerID]; ok && old == result {
 		return
 	}
-	m.results[w.kind][w.container] = result
+	m.results[w.kind][w.containerID] = result
 	kl := w.kl
 	pw := kl.workers.get(w.uid)
-	pod := kl.known.get(w.uid)
+	pod := kl.podManager.get(w.uid)
 	if pw == nil || pod == nil {
 		return
 	}
@@ -429,14 +429,14 @@ func (w *probeWorker) set(result probeResult) {
 	case w.kind == liveness && result != failure:
 		return
 	case w.kind == readiness:
-		kl.status.containerReady(pod, w.container, result == success)
+		kl.status.setContainerReadiness(pod, w.containerID, result == success)
 	case w.kind == startup:
-		kl.status.containerStarted(pod, w.container, result == success)
+		kl.status.setContainerStartup(pod, w.containerID, result == success)
 		if !kl.options.Release.StartupProbeSyncsPod { // the next periodic sync picks up the result, within 60 to 90 seconds
 			pw.dirty = true
-			pw.rouse()
+			pw.wake()
 			return
 		}
 	}
-	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.known.mirrorOf(pod)})
+	kl.workers.update(updateOptions{kind: syncSync, pod: pod, mirror: kl.podManager.mirrorOf(pod)})
 }

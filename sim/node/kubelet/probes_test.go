@@ -22,7 +22,7 @@ func httpProbe(period, failures int32) *corev1.Probe {
 }
 
 // eventTimes returns when the kubelet recorded events with the given reason about an object, in seconds after since.
-func (b *bench) times(object, reason string, since sim.Time) []float64 {
+func (b *fixture) eventTimes(object, reason string, since sim.Time) []float64 {
 	var list []float64
 	for _, e := range b.kernel.Trace().Events() {
 		if e.Object == object && e.Reason == reason && e.Component == "kubelet" && e.T >= since {
@@ -35,37 +35,37 @@ func (b *bench) times(object, reason string, since sim.Time) []float64 {
 // Recorded in truth/kubelet 10: with default probe settings and a server that fails from 31.2s, probes fail at 40.4s,
 // 50.4s and 60.4s. The container is then killed, and restarts as soon as it exits.
 func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(15 * time.Second)
 	pod := testPod("live", "", "healthy=31s stops=2s")
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(10, 3)
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(66 * time.Second)
-	unhealthy := b.times("pod/default/live", "Unhealthy", at)
+	unhealthy := b.eventTimes("pod/default/live", "Unhealthy", at)
 	require.Len(t, unhealthy, 3)
 	for i, want := range []float64{40.33, 50.33, 60.33} {
 		assert.InDelta(t, want, unhealthy[i], 0.1)
 	}
-	killing := b.times("pod/default/live", "Killing", at)
+	killing := b.eventTimes("pod/default/live", "Killing", at)
 	require.Len(t, killing, 1)
 	assert.InDelta(t, 60.35, killing[0], 0.1)
-	started := b.times("pod/default/live", "Started", at)
+	started := b.eventTimes("pod/default/live", "Started", at)
 	require.Len(t, started, 2)
 	assert.InDelta(t, 62.42, started[1], 0.1)
 	assert.Equal(t, int32(1), b.pod("live").Status.ContainerStatuses[0].RestartCount)
 }
 
 // Recorded in truth/kubelet 10 (liveign, http): the backoff is measured from the previous container's exit.
-func TestBackOffOfALivenessKillCountsFromTheContainerBefore(t *testing.T) {
-	b := newBench(t, 1)
+func TestLivenessKillBackOffCountsFromPreviousExit(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(15 * time.Second)
 	pod := testPod("live", "", "healthy=1ms stops=10s")
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(5, 1)
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(3 * time.Minute)
-	started := b.times("pod/default/live", "Started", at)
+	started := b.eventTimes("pod/default/live", "Started", at)
 	require.GreaterOrEqual(t, len(started), 5)
 	for i := 1; i < 4; i++ {
 		assert.InDelta(t, 15, started[i]-started[i-1], 0.6, "%v", started)
@@ -74,19 +74,19 @@ func TestBackOffOfALivenessKillCountsFromTheContainerBefore(t *testing.T) {
 }
 
 func TestReadinessFollowsItsProbe(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(15 * time.Second)
 	pod := testPod("ready", "", "ready=25s")
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(10, 3)
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(60 * time.Second)
-	b.requireLife("ready", at, line{0, 0, "Pending"}, line{0, 0.05, creating}, line{0.3, 0.35, sandbox},
-		line{0.36, 0.5, unready + "c#0:running"}, line{25, 36, runs + "c#0:running"})
+	b.requireHistory("ready", at, expectedState{0, 0, "Pending"}, expectedState{0, 0.05, stateCreating}, expectedState{0.3, 0.35, stateSandboxReady},
+		expectedState{0.36, 0.5, stateNotReady + "c#0:running"}, expectedState{25, 36, stateReady + "c#0:running"})
 }
 
-func TestStartupProbeHoldsTheOthersBack(t *testing.T) {
-	b := newBench(t, 1)
+func TestStartupProbeDelaysOtherProbes(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(15 * time.Second)
 	pod := testPod("slow", "", "ready=33s")
 	pod.Spec.Containers[0].StartupProbe = httpProbe(5, 10)
@@ -95,26 +95,26 @@ func TestStartupProbeHoldsTheOthersBack(t *testing.T) {
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(60 * time.Second)
-	assert.Empty(t, b.times("pod/default/slow", "Killing", at))
-	assert.Len(t, b.times("pod/default/slow", "Unhealthy", at), 6)
-	life := b.life("slow", at)
-	assert.Regexp(t, `^35\.3\d `+runs, life[len(life)-1])
+	assert.Empty(t, b.eventTimes("pod/default/slow", "Killing", at))
+	assert.Len(t, b.eventTimes("pod/default/slow", "Unhealthy", at), 6)
+	life := b.podHistory("slow", at)
+	assert.Regexp(t, `^35\.3\d `+stateReady, life[len(life)-1])
 }
 
 // probedProgram is a simulated component that serves its own health endpoint.
-type probed struct {
+type probedProgram struct {
 	process *hardware.Process
 	healthy bool
-	asked   func() (healthy bool) // if set, decides the result of each health check
+	onProbe func() (healthy bool) // if set, decides the result of each health check
 }
 
 // podOf starts a kubelet whose containers all run p, and returns a pod to run on it.
-func (b *bench) podOf(p *probed) *corev1.Pod {
+func (b *fixture) podOf(p *probedProgram) *corev1.Pod {
 	main := func(process *hardware.Process, _ []string) {
 		p.process = process
 		_, err := process.Serve(8080, func(c *hardware.Call) {
-			if p.asked != nil {
-				p.healthy = p.asked()
+			if p.onProbe != nil {
+				p.healthy = p.onProbe()
 			}
 			code := 500
 			if p.healthy {
@@ -133,40 +133,40 @@ func (b *bench) podOf(p *probed) *corev1.Pod {
 }
 
 // startFailing makes the program respond with HTTP 500 from now on.
-func (p *probed) fails() {
+func (p *probedProgram) startFailing() {
 	p.healthy = false
-	p.process.Stir()
+	p.process.Wake()
 }
 
 // A simulated component is probed over the machine's network, and HTTP 500 counts as a failure.
-func TestProgramsAreProbedForReal(t *testing.T) {
-	b := newBench(t, 1)
-	p := &probed{healthy: true}
+func TestSimulatedComponentsAreProbedOverHTTP(t *testing.T) {
+	b := newFixture(t, 1)
+	p := &probedProgram{healthy: true}
 	pod := b.podOf(p)
 	pod.Spec.Containers[0].LivenessProbe = httpProbe(10, 8)
 	pod.Spec.Containers[0].ReadinessProbe = httpProbe(1, 3)
 	at := b.kernel.Now()
 	b.put(pod)
 	b.run(30 * time.Second)
-	assert.Regexp(t, `^0\.\d+ `+runs, b.life("program", at)[4])
-	p.fails()
+	assert.Regexp(t, `^0\.\d+ `+stateReady, b.podHistory("program", at)[4])
+	p.startFailing()
 	at = b.kernel.Now()
 	b.run(100 * time.Second)
-	life := b.life("program", at)
-	assert.Regexp(t, `^[23]\.\d+ `+unready, life[0])
-	killing := b.times("pod/default/program", "Killing", at)
+	life := b.podHistory("program", at)
+	assert.Regexp(t, `^[23]\.\d+ `+stateNotReady, life[0])
+	killing := b.eventTimes("pod/default/program", "Killing", at)
 	require.Len(t, killing, 1)
 	assert.InDelta(t, 75, killing[0], 6, "8 failures, 10 s apart")
-	assert.NotEmpty(t, b.times("pod/default/program", "Started", at))
+	assert.NotEmpty(t, b.eventTimes("pod/default/program", "Started", at))
 }
 
 // Probe thresholds count consecutive results; a different result resets the count.
-func TestThresholdsOfProbesCountAnswersInARow(t *testing.T) {
-	b := newBench(t, 1)
+func TestProbeThresholdsCountConsecutiveResults(t *testing.T) {
+	b := newFixture(t, 1)
 	const answers = "++-+++" + "--+---" + "+++"
 	var ready strings.Builder // the readiness that the API shows at the time of each probe
-	p := &probed{}
-	p.asked = func() bool {
+	p := &probedProgram{}
+	p.onProbe = func() bool {
 		n := ready.Len()
 		statuses := b.pod("program").Status.ContainerStatuses
 		var mark byte = '-'
@@ -182,30 +182,30 @@ func TestThresholdsOfProbesCountAnswersInARow(t *testing.T) {
 	b.put(pod)
 	for ready.Len() < len(answers)+1 {
 		b.run(5 * time.Second)
-		p.process.Stir() // otherwise, probes of a healthy program are skipped
+		p.process.Wake() // otherwise, probes of a healthy program are skipped
 	}
 	assert.Equal(t, "------"+"++++++"+"+--"+"+", ready.String(), "the API hears of a change after the next answer")
 }
 
 // Probes that are skipped while a program is healthy keep their phase, so a failure is detected at the same time as if
 // they had all run.
-func TestProbesThatAreLeftOutKeepTheirRhythm(t *testing.T) {
+func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 	unreadyAfter := func(at time.Duration, stirred bool) (after float64, steps uint64) {
-		b := newBench(t, 1)
-		p := &probed{healthy: true}
+		b := newFixture(t, 1)
+		p := &probedProgram{healthy: true}
 		pod := b.podOf(p)
 		pod.Spec.Containers[0].ReadinessProbe = httpProbe(4, 3)
 		b.put(pod)
 		for rest := at; rest > 0; rest -= 5 * time.Second {
 			b.run(min(rest, 5*time.Second))
 			if stirred {
-				p.process.Stir()
+				p.process.Wake()
 			}
 		}
 		began := b.kernel.Now()
-		p.fails()
+		p.startFailing()
 		b.run(time.Minute)
-		failed := b.times("pod/default/program", "Unhealthy", began)
+		failed := b.eventTimes("pod/default/program", "Unhealthy", began)
 		require.NotEmpty(t, failed)
 		return failed[0], b.kernel.Steps()
 	}
@@ -220,7 +220,7 @@ func TestProbesThatAreLeftOutKeepTheirRhythm(t *testing.T) {
 
 // Probes whose result cannot change are skipped, so an hour of a probed pod costs only a few events.
 func TestProbesOfAHealthyServerCostNothing(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(15 * time.Second)
 	b.run(time.Hour)
 	idle := b.kernel.Steps()

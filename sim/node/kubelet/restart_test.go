@@ -13,7 +13,7 @@ import (
 )
 
 // podWriteCount returns the number of writes to a pod's object after since.
-func (b *bench) changes(name string, since sim.Time) int {
+func (b *fixture) podWriteCount(name string, since sim.Time) int {
 	n := 0
 	for _, w := range b.server.writes {
 		if pod, ok := w.object.(*corev1.Pod); ok && pod.Name == name && w.at > since {
@@ -32,7 +32,7 @@ func withReadiness(pod *corev1.Pod) *corev1.Pod {
 // Recorded in truth/kubelet 05a: a restarted kubelet renews its Lease after 0.4s, sees its pods after 1.4s, and
 // restarts crashed containers after 1.7s. No status flaps.
 func TestRestartedKubeletFindsItsContainers(t *testing.T) {
-	b := startOutage(t, 1)
+	b := newFixtureWithPod(t, 1)
 	b.put(testPod("crash", "", "runs=40s exits=1"))
 	b.put(withReadiness(testPod("probed", "", "")))
 	b.run(35 * time.Second)
@@ -41,17 +41,17 @@ func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	b.startKubelet()
 	at := b.kernel.Now()
 	b.run(30 * time.Second)
-	assert.InDelta(t, 0.4, b.leases(at)[0], 0.1)
-	assert.Zero(t, b.changes("a", at), "a healthy pod's status is not posted")
-	assert.Zero(t, b.changes("probed", at), "a probed pod does not flap")
-	b.requireLife("crash", at, line{1.3, 1.5, unready + "c#0:exited-1-Error"}, line{1.6, 1.85, runs + "c#1:running"})
+	assert.InDelta(t, 0.4, b.leaseWriteTimes(at)[0], 0.1)
+	assert.Zero(t, b.podWriteCount("a", at), "a healthy pod's status is not posted")
+	assert.Zero(t, b.podWriteCount("probed", at), "a probed pod does not flap")
+	b.requireHistory("crash", at, expectedState{1.3, 1.5, stateNotReady + "c#0:exited-1-Error"}, expectedState{1.6, 1.85, stateReady + "c#1:running"})
 	assert.Zero(t, b.pod("a").Status.ContainerStatuses[0].RestartCount)
 }
 
 // A stop request is canceled when the kubelet that sent it exits, so the next kubelet grants the full grace period
 // again.
-func TestRestartedKubeletBeginsTheGracePeriodAnew(t *testing.T) {
-	b := newBench(t, 1)
+func TestRestartedKubeletRestartsGracePeriod(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(5 * time.Second)
 	b.put(testPod("slow", "", "stops=never"))
 	b.run(5 * time.Second)
@@ -67,8 +67,8 @@ func TestRestartedKubeletBeginsTheGracePeriodAnew(t *testing.T) {
 }
 
 // Recorded in truth/kubelet 05c: without the API server, a restarted kubelet manages only static pods.
-func TestRestartedKubeletWithoutTheAPILooksAfterStaticPodsOnly(t *testing.T) {
-	b := startOutage(t, 1)
+func TestRestartedKubeletWithoutAPIManagesOnlyStaticPods(t *testing.T) {
+	b := newFixtureWithPod(t, 1)
 	require.NoError(t, b.machine.Disk().WriteFileSync(manifestFile, []byte(staticManifest)))
 	b.put(testPod("crash", "", "runs=20s exits=1"))
 	b.run(15 * time.Second)
@@ -84,7 +84,7 @@ func TestRestartedKubeletWithoutTheAPILooksAfterStaticPodsOnly(t *testing.T) {
 	b.startServer()
 	at := b.kernel.Now()
 	b.run(90 * time.Second)
-	assert.LessOrEqual(t, b.leases(at)[0], 7.1)
+	assert.LessOrEqual(t, b.leaseWriteTimes(at)[0], 7.1)
 	assert.Positive(t, b.runtime.Find("default", "crash", "c").Attempt)
 	assert.Positive(t, b.pod("crash").Status.ContainerStatuses[0].RestartCount)
 }
@@ -92,7 +92,7 @@ func TestRestartedKubeletWithoutTheAPILooksAfterStaticPodsOnly(t *testing.T) {
 // Recorded in truth/kubelet 06b: after a reboot, the same pods run in new sandboxes with restartCount increased by one
 // and no backoff. Pods with restartPolicy Never fail.
 func TestRebootRunsTheSamePodsAgain(t *testing.T) {
-	b := startOutage(t, 1)
+	b := newFixtureWithPod(t, 1)
 	never := testPod("never", "", "")
 	never.Spec.RestartPolicy = corev1.RestartPolicyNever
 	b.put(never)
@@ -105,7 +105,7 @@ func TestRebootRunsTheSamePodsAgain(t *testing.T) {
 	address := b.pod("a").Status.PodIP
 	b.machine.PowerOff()
 	b.run(40 * time.Second)
-	b.nodeUnknown()
+	b.markNodeUnknown()
 	b.run(20 * time.Second)
 	b.machine.PowerOn()
 	at := b.kernel.Now()
@@ -117,19 +117,19 @@ func TestRebootRunsTheSamePodsAgain(t *testing.T) {
 	assert.Equal(t, "Unknown", last.Reason)
 	assert.Equal(t, int32(255), last.ExitCode)
 	assert.NotEqual(t, address, a.Status.PodIP)
-	node, pod := b.readyAgain(at)
+	node, pod := b.secondsUntilReady(at)
 	assert.LessOrEqual(t, node, 1.0)
 	assert.InDelta(t, 1.9, pod, 0.4)
 	assert.Equal(t, corev1.PodFailed, b.pod("never").Status.Phase)
 	assert.Equal(t, corev1.PodRunning, b.pod("init").Status.Phase)
 	assert.Equal(t, int32(1), b.pod("init").Status.ContainerStatuses[0].RestartCount)
-	assert.Contains(t, b.events("node/"+testNode), "Rebooted")
-	assert.Contains(t, b.events("pod/default/a"), "SandboxChanged")
+	assert.Contains(t, b.eventReasons("node/"+testNode), "Rebooted")
+	assert.Contains(t, b.eventReasons("pod/default/a"), "SandboxChanged")
 	assert.Equal(t, b.machine.BootID(), b.node().Status.NodeInfo.BootID)
 }
 
 func TestContainersOutliveContainerd(t *testing.T) {
-	b := startOutage(t, 1)
+	b := newFixtureWithPod(t, 1)
 	for _, p := range b.machine.Processes() {
 		if p.Name == "containerd" {
 			p.Exit(137, "fault")
@@ -147,9 +147,9 @@ func TestContainersOutliveContainerd(t *testing.T) {
 }
 
 func TestPodsLeftOverFromARestoredEtcdAreKilled(t *testing.T) {
-	b := startOutage(t, 1)
+	b := newFixtureWithPod(t, 1)
 	b.kubelet.Exit(137, "fault")
-	b.server.gone(b.pod("a"), nil)
+	b.server.deleteNow(b.pod("a"), nil)
 	b.startKubelet()
 	b.run(20 * time.Second)
 	assert.Empty(t, slices.Collect(b.runtime.Containers()))

@@ -19,52 +19,52 @@ const (
 	runtimeUpPeriod    = 5 * time.Second  // the period of upstream's updateRuntimeUp
 	runtimeDownAfter   = 30 * time.Second // maxWaitForContainerRuntime (pkg/kubelet/kubelet.go)
 	plegUnhealthyAfter = 3 * time.Minute  // genericPlegRelistThreshold (pkg/kubelet/kubelet.go)
-	loopPauseFirst     = 100 * time.Millisecond
-	loopPauseLast      = 5 * time.Second // the maximum backoff in upstream's syncLoop
+	loopBackoffInitial = 100 * time.Millisecond
+	loopBackoffMax     = 5 * time.Second // the maximum backoff in upstream's syncLoop
 )
 
 // runtimeHealth is the kubelet's view of the runtime's health (runtimeState).
 type runtimeHealth struct {
-	kl       *Kubelet
-	synced   sim.Time // when the runtime last responded to updateRuntimeUp
-	relisted sim.Time // when the runtime last responded to a PLEG relist
-	silent   bool     // the runtime was down at the last refresh
-	loopFrom sim.Time // when the paused sync loop resumed, or will resume
+	kl            *Kubelet
+	lastSynced    sim.Time // when the runtime last responded to updateRuntimeUp
+	lastRelisted  sim.Time // when the runtime last responded to a PLEG relist
+	wasDown       bool     // the runtime was down at the last refresh
+	loopResumesAt sim.Time // when the paused sync loop resumed, or will resume
 }
 
 func (h *runtimeHealth) start(kl *Kubelet) {
 	h.kl = kl
-	h.synced = kl.loop
-	h.relisted = kl.loop
+	h.lastSynced = kl.loopStart
+	h.lastRelisted = kl.loopStart
 }
 
 // refresh computes the results of the periodic health checks since its last call.
-func (h *runtimeHealth) look() {
+func (h *runtimeHealth) refresh() {
 	up, since := h.kl.runtime.Up()
-	before, gap := h.synced, h.silent || since > h.synced
-	h.silent = !up
-	h.synced = h.answered(h.synced, runtimeUpPeriod, up, since)
-	h.relisted = h.answered(h.relisted, relistPeriod, up, since)
-	if up && gap && h.synced.Sub(before) >= runtimeDownAfter {
-		h.loopFrom = h.loopAfter(before.Add(runtimeDownAfter))
+	before, gap := h.lastSynced, h.wasDown || since > h.lastSynced
+	h.wasDown = !up
+	h.lastSynced = h.lastResponse(h.lastSynced, runtimeUpPeriod, up, since)
+	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)
+	if up && gap && h.lastSynced.Sub(before) >= runtimeDownAfter {
+		h.loopResumesAt = h.loopResumeTime(before.Add(runtimeDownAfter))
 	}
 }
 
 // loopResumeTime returns when a sync loop that paused at pausedAt notices that the runtime is up again. The loop checks
 // with exponential backoff.
-func (h *runtimeHealth) loopAfter(stands sim.Time) sim.Time {
-	for pause := loopPauseFirst; stands < h.synced; pause = min(2*pause, loopPauseLast) {
-		stands = stands.Add(pause)
+func (h *runtimeHealth) loopResumeTime(pausedAt sim.Time) sim.Time {
+	for pause := loopBackoffInitial; pausedAt < h.lastSynced; pause = min(2*pause, loopBackoffMax) {
+		pausedAt = pausedAt.Add(pause)
 	}
-	return stands
+	return pausedAt
 }
 
 // lastResponse returns when the runtime last responded to a check with the given period.
-func (h *runtimeHealth) answered(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
+func (h *runtimeHealth) lastResponse(known sim.Time, period time.Duration, up bool, since sim.Time) sim.Time {
 	if !up {
-		return max(known, lastTick(h.kl.loop, since, period))
+		return max(known, lastTick(h.kl.loopStart, since, period))
 	}
-	if tick := lastTick(h.kl.loop, h.kl.kernel.Now(), period); tick >= since {
+	if tick := lastTick(h.kl.loopStart, h.kl.kernel.Now(), period); tick >= since {
 		return tick
 	}
 	return known
@@ -72,19 +72,19 @@ func (h *runtimeHealth) answered(known sim.Time, period time.Duration, up bool, 
 
 // runtimeErrors returns the runtime problems that make the node not ready, worded as in the upstream method of the same
 // name.
-func (h *runtimeHealth) problems() []string {
-	h.look()
+func (h *runtimeHealth) runtimeErrors() []string {
+	h.refresh()
 	var list []string
 	now := h.kl.kernel.Now()
-	if now.Sub(h.synced) >= runtimeDownAfter {
+	if now.Sub(h.lastSynced) >= runtimeDownAfter {
 		list = append(list, "container runtime is down")
 	}
-	if silent := now.Sub(h.relisted); silent > plegUnhealthyAfter {
+	if silent := now.Sub(h.lastRelisted); silent > plegUnhealthyAfter {
 		list = append(list, fmt.Sprintf("PLEG is not healthy: pleg was last seen active %s ago; threshold is %s", silent,
 			plegUnhealthyAfter))
 	}
 	if len(list) > 0 {
-		h.kl.kernel.Because(h.kl.runtime.Silence())
+		h.kl.kernel.Because(h.kl.runtime.DownCause())
 	}
 	return list
 }

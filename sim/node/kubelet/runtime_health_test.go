@@ -12,7 +12,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func (b *bench) process(name string) *hardware.Process {
+func (b *fixture) process(name string) *hardware.Process {
 	for _, p := range b.machine.Processes() {
 		if p.Name == name {
 			return p
@@ -24,7 +24,7 @@ func (b *bench) process(name string) *hardware.Process {
 
 // readyTransitions returns the times, in seconds after since, and the messages of the changes to the Node's Ready
 // condition.
-func (b *bench) readiness(since sim.Time) (at []float64, messages []string) {
+func (b *fixture) readyTransitions(since sim.Time) (at []float64, messages []string) {
 	last := corev1.ConditionTrue
 	for _, w := range b.server.writes {
 		node, ok := w.object.(*corev1.Node)
@@ -45,7 +45,7 @@ func (b *bench) readiness(since sim.Time) (at []float64, messages []string) {
 // once it answers one of the checks that run every 5s. Containers keep running throughout.
 func TestNodeIsNotReadyHalfAMinuteAfterItsRuntimeDied(t *testing.T) {
 	for seed := range uint64(8) {
-		b := startOutage(t, seed)
+		b := newFixtureWithPod(t, seed)
 		died := b.kernel.Now()
 		b.process("containerd").Exit(137, "fault")
 		b.run(100 * time.Second)
@@ -54,12 +54,12 @@ func TestNodeIsNotReadyHalfAMinuteAfterItsRuntimeDied(t *testing.T) {
 		b.startContainerd()
 		back := b.kernel.Now()
 		b.run(30 * time.Second)
-		at, messages := b.readiness(died)
+		at, messages := b.readyTransitions(died)
 		require.Len(t, at, 2)
 		assert.True(t, at[0] >= 25 && at[0] <= 41, "%v", at)
 		assert.Equal(t, "container runtime is down", messages[0])
 		assert.LessOrEqual(t, at[1]-back.Sub(died).Seconds(), 15.5)
-		assert.Empty(t, b.life("a", died), "the pod did not notice")
+		assert.Empty(t, b.podHistory("a", died), "the pod did not notice")
 		starts, _ := b.runsOf("pod/default/late", back)
 		require.Len(t, starts, 1)
 		assert.LessOrEqual(t, starts[0], 11.5, "the sync loop looks again at most 5 s after the runtime has answered")
@@ -68,32 +68,32 @@ func TestNodeIsNotReadyHalfAMinuteAfterItsRuntimeDied(t *testing.T) {
 
 // A hanging runtime also blocks Node status updates, so nothing is reported for two minutes while Lease renewals
 // continue.
-func TestStoppedRuntimeShowsAfterTwoMinutesOnly(t *testing.T) {
-	b := startOutage(t, 1)
+func TestHangingRuntimeIsReportedAfterTwoMinutes(t *testing.T) {
+	b := newFixtureWithPod(t, 1)
 	runtime := b.process("containerd")
 	stopped := b.kernel.Now()
 	runtime.Signal(hardware.SIGSTOP)
 	b.run(100 * time.Second)
 	runtime.Signal(hardware.SIGCONT)
 	b.run(30 * time.Second)
-	at, _ := b.readiness(stopped)
+	at, _ := b.readyTransitions(stopped)
 	assert.Empty(t, at)
-	assert.GreaterOrEqual(t, len(b.leases(stopped)), 12)
+	assert.GreaterOrEqual(t, len(b.leaseWriteTimes(stopped)), 12)
 
 	stopped = b.kernel.Now()
 	runtime.Signal(hardware.SIGSTOP)
 	b.run(200 * time.Second)
 	runtime.Signal(hardware.SIGCONT)
 	b.run(30 * time.Second)
-	at, messages := b.readiness(stopped)
+	at, messages := b.readyTransitions(stopped)
 	require.Len(t, at, 2)
 	assert.True(t, at[0] >= 120 && at[0] <= 131, "%v", at)
 	assert.Equal(t, "container runtime is down", messages[0])
 	assert.True(t, at[1] >= 200 && at[1] <= 210.5, "%v", at)
 }
 
-func TestKubeletEndsWithoutARuntime(t *testing.T) {
-	b := startOutage(t, 1)
+func TestKubeletExitsWithoutARuntime(t *testing.T) {
+	b := newFixtureWithPod(t, 1)
 	b.process("containerd").Exit(137, "fault")
 	b.kubelet.Exit(137, "fault")
 	b.startKubelet()

@@ -77,8 +77,8 @@ func (kl *Kubelet) serveHealth() {
 }
 
 // logs responds with a container's log. target holds the namespace, pod name and container name.
-func (kl *Kubelet) logs(call *hardware.Call, of []string, options url.Values) {
-	run, err := kl.findRun(of, options.Get("previous") == "true")
+func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values) {
+	run, err := kl.findRun(target, options.Get("previous") == "true")
 	if err != nil {
 		call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		return
@@ -87,18 +87,18 @@ func (kl *Kubelet) logs(call *hardware.Call, of []string, options url.Values) {
 		call.Reply(&api.Response{Status: statusOK, Body: logText(run, options, kl.machine.Clock().Now())})
 		return
 	}
-	kl.process.Go("log", func(p *sim.Proc) { kl.follow(p, call, run, options) })
+	kl.process.Go("log", func(p *sim.Proc) { kl.followLog(p, call, run, options) })
 }
 
 // followLog responds with the log lines added since the previous chunk, as soon as there are any.
-func (kl *Kubelet) follow(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
+func (kl *Kubelet) followLog(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
 	const within = 30 * time.Second // respond with an empty chunk after this long, because some connections time out when idle
-	part := containerd.LogPart{Run: run.ID, Ended: true}
+	part := containerd.LogChunk{Run: run.ID, Ended: true}
 	if before := options.Get("run"); before == "" || before == run.ID { // otherwise, the followed run has been replaced and its log has ended
 		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
-			run.Await(p, seen, within)
+			run.WaitForLog(p, seen, within)
 		}
-		part.Text, part.Seen = logText(run, options, kl.machine.Clock().Now()), len(run.Logged())
+		part.Text, part.Seen = logText(run, options, kl.machine.Clock().Now()), len(run.LogLines())
 		part.Ended = run.State != containerd.Running
 	}
 	text, _ := json.Marshal(part) // marshaling strings and numbers cannot fail
@@ -106,34 +106,34 @@ func (kl *Kubelet) follow(p *sim.Proc, call *hardware.Call, run *containerd.Cont
 }
 
 // findRun returns the newest run of a container or, if previous is set, the one before it (validateContainerLogStatus).
-func (kl *Kubelet) findRun(of []string, previous bool) (*containerd.Container, error) {
+func (kl *Kubelet) findRun(target []string, previous bool) (*containerd.Container, error) {
 	var runs []*containerd.Container // the container's runs, newest first
 	for _, c := range kl.runtime.All() {
-		if c.Namespace == of[0] && c.Pod == of[1] && c.Name == of[2] {
+		if c.Namespace == target[0] && c.Pod == target[1] && c.Name == target[2] {
 			runs = append(runs, c)
 		}
 	}
 	switch {
 	case previous && len(runs) < 2:
-		return nil, fmt.Errorf("previous terminated container %q in pod %q not found", of[2], of[1])
+		return nil, fmt.Errorf("previous terminated container %q in pod %q not found", target[2], target[1])
 	case previous:
 		return runs[1], nil
 	case len(runs) == 0:
-		return nil, fmt.Errorf("container %q in pod %q is waiting to start: %s", of[2], of[1], kl.waitingFor(of))
+		return nil, fmt.Errorf("container %q in pod %q is waiting to start: %s", target[2], target[1], kl.waitingMessage(target))
 	}
 	return runs[0], nil
 }
 
 // waitingMessage returns why a container has not started yet.
-func (kl *Kubelet) waitingFor(of []string) string {
+func (kl *Kubelet) waitingMessage(target []string) string {
 	for _, pod := range kl.pods.List() {
-		if pod.Namespace != of[0] || pod.Name != of[1] {
+		if pod.Namespace != target[0] || pod.Name != target[1] {
 			continue
 		}
 		for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses,
 			pod.Status.EphemeralContainerStatuses) {
 			switch {
-			case s.Name != of[2] || s.State.Waiting == nil:
+			case s.Name != target[2] || s.State.Waiting == nil:
 			case s.State.Waiting.Reason == "ErrImagePull" || s.State.Waiting.Reason == "ImagePullBackOff":
 				return "trying and failing to pull image"
 			default:
@@ -146,7 +146,7 @@ func (kl *Kubelet) waitingFor(of []string) string {
 
 // logText returns the part of a container's log that the request options select (pkg/kubelet/kuberuntime/logs).
 func logText(run *containerd.Container, options url.Values, now time.Time) string {
-	lines := run.Logged()
+	lines := run.LogLines()
 	if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 		lines = lines[min(seen, len(lines)):]
 	}
@@ -182,44 +182,44 @@ func logText(run *containerd.Container, options url.Values, now time.Time) strin
 
 // findRunning returns the container for an exec or attach request. If it is not running, findRunning sends an error
 // response and returns nil.
-func (kl *Kubelet) findRunning(call *hardware.Call, action string, of []string) *containerd.Container {
-	run, err := kl.findRun(of, false)
+func (kl *Kubelet) findRunning(call *hardware.Call, action string, target []string) *containerd.Container {
+	run, err := kl.findRun(target, false)
 	if err == nil && run.State == containerd.Running {
 		return run
 	}
-	why := fmt.Sprintf("container not found (%q)", of[2])
+	why := fmt.Sprintf("container not found (%q)", target[2])
 	if action == "attach" {
-		why = fmt.Sprintf("container %s not found in pod %s_%s", of[2], of[1], of[0])
+		why = fmt.Sprintf("container %s not found in pod %s_%s", target[2], target[1], target[0])
 	}
 	call.Reply(&api.Response{Status: statusInternalError, Body: "unable to upgrade connection: " + why})
 	return nil
 }
 
 // attach writes the request's input to the container's stdin.
-func (kl *Kubelet) attach(call *hardware.Call, of []string, options url.Values) {
-	run := kl.findRunning(call, "attach", of)
+func (kl *Kubelet) attach(call *hardware.Call, target []string, options url.Values) {
+	run := kl.findRunning(call, "attach", target)
 	if run == nil {
 		return
 	}
 	if options.Has("interrupt") {
 		run.Interrupt()
 	}
-	run.Feed(options.Get("stdin"))
+	run.WriteAndCloseStdin(options.Get("stdin"))
 	call.Reply(&api.Response{Status: statusOK})
 }
 
 // execFailedPrefix is the start of the error message for a command that runc cannot start.
-const cannotExec = "Internal error occurred: error executing command in container: failed to exec in container: " +
+const execFailedPrefix = "Internal error occurred: error executing command in container: failed to exec in container: " +
 	"failed to start exec: OCI runtime exec failed: exec failed: unable to start container process: "
 
 // exec runs a command in a container and responds when it has exited.
-func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string) {
-	run := kl.findRunning(call, "exec", of)
+func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin string) {
+	run := kl.findRunning(call, "exec", target)
 	if run == nil {
 		return
 	}
-	if err := run.NotFound(command[0]); err != nil {
-		call.Reply(&api.Response{Status: statusInternalError, Body: cannotExec + err.Error()})
+	if err := run.CheckExecutable(command[0]); err != nil {
+		call.Reply(&api.Response{Status: statusInternalError, Body: execFailedPrefix + err.Error()})
 		return
 	}
 	kl.process.Go("exec", func(p *sim.Proc) {
@@ -231,9 +231,9 @@ func (kl *Kubelet) exec(call *hardware.Call, of, command []string, stdin string)
 
 // portForward responds with the ID of a pod's sandbox or, if the request names a sandbox, with the response to a GET on
 // one of its ports (containerd's internal/cri/server/sandbox_portforward_linux.go, v2.1).
-func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Values) {
+func (kl *Kubelet) portForward(call *hardware.Call, target []string, options url.Values) {
 	id := options.Get("sandbox")
-	sandbox, err := kl.findSandbox(of, id)
+	sandbox, err := kl.findSandbox(target, id)
 	switch {
 	case err != nil:
 		call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
@@ -252,9 +252,9 @@ func (kl *Kubelet) portForward(call *hardware.Call, of []string, options url.Val
 }
 
 // findSandbox returns a pod's ready sandbox with the given ID, or any ready one if id is "".
-func (kl *Kubelet) findSandbox(of []string, id string) (*containerd.Sandbox, error) {
+func (kl *Kubelet) findSandbox(target []string, id string) (*containerd.Sandbox, error) {
 	for _, s := range kl.runtime.Sandboxes() {
-		if s.Ready && s.Namespace == of[0] && s.Name == of[1] && (id == "" || s.ID == id) {
+		if s.Ready && s.Namespace == target[0] && s.Name == target[1] && (id == "" || s.ID == id) {
 			return s, nil
 		}
 	}
@@ -270,7 +270,7 @@ func (kl *Kubelet) getPage(sandbox *containerd.Sandbox, port, path string, done 
 		switch found := answer.(type) {
 		case *containerd.Page:
 			done(found, nil)
-		case hardware.HTTPAnswer:
+		case hardware.HTTPResponse:
 			status, body := found.HTTPStatus()
 			done(&containerd.Page{Status: status, Body: body}, nil)
 		default:

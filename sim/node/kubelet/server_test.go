@@ -59,7 +59,7 @@ func (s *testServer) main(p *hardware.Process) {
 	}
 }
 
-func (s *testServer) of(r *api.Resource) map[api.Key]api.Object {
+func (s *testServer) objectsOf(r *api.Resource) map[api.Key]api.Object {
 	if s.objects[r] == nil {
 		s.objects[r] = map[api.Key]api.Object{}
 	}
@@ -72,7 +72,7 @@ func (s *testServer) serve(c *hardware.Call, r *api.Request) {
 		c.Reply(&api.Response{Status: 200, Body: "ok"})
 		return
 	}
-	old := s.of(r.Resource)[key]
+	old := s.objectsOf(r.Resource)[key]
 	if old == nil && r.Verb != api.List && r.Verb != api.Watch && r.Verb != api.Create {
 		c.Fail(apierrors.NewNotFound(r.Resource.GroupResource(), r.Name))
 		return
@@ -88,7 +88,7 @@ func (s *testServer) serve(c *hardware.Call, r *api.Request) {
 		if key.Name == "" {
 			key = api.KeyOf(r.Object)
 		}
-		if s.of(r.Resource)[key] != nil {
+		if s.objectsOf(r.Resource)[key] != nil {
 			c.Fail(apierrors.NewAlreadyExists(r.Resource.GroupResource(), key.Name))
 			return
 		}
@@ -135,7 +135,7 @@ func (s *testServer) remove(c *hardware.Call, r *api.Request, old api.Object) {
 func (s *testServer) delete(old api.Object, grace *int64, r *api.Request) {
 	pod, ok := old.(*corev1.Pod)
 	if !ok {
-		s.gone(old, r)
+		s.deleteNow(old, r)
 		return
 	}
 	seconds := int64(30)
@@ -145,7 +145,7 @@ func (s *testServer) delete(old api.Object, grace *int64, r *api.Request) {
 	if grace != nil {
 		seconds = *grace
 	}
-	if terminalPhase(pod.Status.Phase) || pod.Spec.NodeName == "" {
+	if isTerminalPhase(pod.Status.Phase) || pod.Spec.NodeName == "" {
 		seconds = 0
 	}
 	next := pod.DeepCopy()
@@ -156,25 +156,25 @@ func (s *testServer) delete(old api.Object, grace *int64, r *api.Request) {
 	}
 	stored := s.put(next, r)
 	if seconds == 0 {
-		s.gone(stored, r)
+		s.deleteNow(stored, r)
 	}
 }
 
-func (s *testServer) gone(old api.Object, r *api.Request) {
+func (s *testServer) deleteNow(old api.Object, r *api.Request) {
 	s.revision++
 	last := old.DeepCopyObject().(api.Object)
 	last.SetResourceVersion(strconv.FormatInt(s.revision, 10))
 	res := api.ResourceOf(old)
-	delete(s.of(res), api.KeyOf(old))
-	s.tell(testChange{res, s.revision, api.WatchEvent{Type: api.Deleted, Object: last}, old})
-	s.writes = append(s.writes, s.written(r, nil))
+	delete(s.objectsOf(res), api.KeyOf(old))
+	s.notifyWatches(testChange{res, s.revision, api.WatchEvent{Type: api.Deleted, Object: last}, old})
+	s.writes = append(s.writes, s.newWrite(r, nil))
 }
 
 // put stores an object and notifies the watches.
 func (s *testServer) put(obj api.Object, r *api.Request) api.Object {
 	res := api.ResourceOf(obj)
 	obj = obj.DeepCopyObject().(api.Object)
-	old := s.of(res)[api.KeyOf(obj)]
+	old := s.objectsOf(res)[api.KeyOf(obj)]
 	s.revision++
 	if obj.GetUID() == "" {
 		obj.SetUID(types.UID(fmt.Sprintf("uid-%d", s.revision)))
@@ -183,19 +183,19 @@ func (s *testServer) put(obj api.Object, r *api.Request) api.Object {
 		pod.Generation = 1
 	}
 	obj.SetResourceVersion(strconv.FormatInt(s.revision, 10))
-	s.of(res)[api.KeyOf(obj)] = obj
+	s.objectsOf(res)[api.KeyOf(obj)] = obj
 	kind := api.Modified
 	if old == nil {
 		kind = api.Added
 	}
-	s.kernel.Trace().Wrote(s.revision, s.kernel.Root().Emit(sim.Event{Reason: "Write", Object: api.EventName(obj)}))
-	s.tell(testChange{res, s.revision, api.WatchEvent{Type: kind, Object: obj}, old})
-	s.writes = append(s.writes, s.written(r, obj))
+	s.kernel.Trace().RecordWrite(s.revision, s.kernel.Root().Emit(sim.Event{Reason: "Write", Object: api.EventName(obj)}))
+	s.notifyWatches(testChange{res, s.revision, api.WatchEvent{Type: kind, Object: obj}, old})
+	s.writes = append(s.writes, s.newWrite(r, obj))
 	return obj
 }
 
 // newWrite returns a testWrite with a copy of the request, because the kubelet reuses the original's memory.
-func (s *testServer) written(r *api.Request, obj api.Object) testWrite {
+func (s *testServer) newWrite(r *api.Request, obj api.Object) testWrite {
 	w := testWrite{at: s.kernel.Now(), object: obj}
 	if r != nil {
 		kept := *r
@@ -208,8 +208,8 @@ func (s *testServer) now() metav1.Time { return metav1.NewTime(s.kernel.Wall(s.k
 
 func (s *testServer) list(r *api.Request) []api.Object {
 	var items []api.Object
-	for _, obj := range s.of(r.Resource) { // any order: the items are sorted below
-		if selects(r, obj) {
+	for _, obj := range s.objectsOf(r.Resource) { // any order: the items are sorted below
+		if matchesRequest(r, obj) {
 			items = append(items, obj)
 		}
 	}
@@ -217,7 +217,7 @@ func (s *testServer) list(r *api.Request) []api.Object {
 	return items
 }
 
-func selects(r *api.Request, obj api.Object) bool {
+func matchesRequest(r *api.Request, obj api.Object) bool {
 	if obj == nil || r.Namespace != "" && obj.GetNamespace() != r.Namespace {
 		return false
 	}
@@ -239,7 +239,7 @@ func (s *testServer) watch(c *hardware.Call, r *api.Request) {
 	s.watches = append(s.watches, w)
 }
 
-func (s *testServer) tell(change testChange) {
+func (s *testServer) notifyWatches(change testChange) {
 	s.history = append(s.history, change)
 	for _, w := range s.watches {
 		w.send(change)
@@ -251,7 +251,7 @@ func (w *testWatch) send(change testChange) {
 		return
 	}
 	event := change.event
-	was, is := change.old != nil && selects(w.request, change.old), selects(w.request, event.Object)
+	was, is := change.old != nil && matchesRequest(w.request, change.old), matchesRequest(w.request, event.Object)
 	switch {
 	case event.Type == api.Deleted && was:
 	case event.Type == api.Deleted, !was && !is:

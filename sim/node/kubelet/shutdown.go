@@ -33,35 +33,35 @@ func (kl *Kubelet) Shutdown(done func()) {
 	s.active = true
 	kl.node.update()
 	kl.scope.Go("node shutdown", func(p *sim.Proc) {
-		s.end(p, false, kl.config.shutdownGrace-kl.config.shutdownCritical)
-		s.end(p, true, kl.config.shutdownCritical)
+		s.killPods(p, false, kl.config.shutdownGrace-kl.config.shutdownGraceCritical)
+		s.killPods(p, true, kl.config.shutdownGraceCritical)
 		done()
 	})
 }
 
 // killPods concurrently terminates either the critical or the other pods, and waits for them for at most gracePeriod,
 // like the upstream method of the same name.
-func (s *nodeShutdown) end(p *sim.Proc, critical bool, within time.Duration) {
+func (s *nodeShutdown) killPods(p *sim.Proc, critical bool, gracePeriod time.Duration) {
 	reason, message := "Terminated", "Pod was terminated in response to imminent node shutdown."
 	if s.kl.options.Release.Minor < 22 {
 		reason, message = "Shutdown", "Node is shutting, evicting pods"
 	}
 	var waiting []*podWorker
-	for _, pod := range s.kl.known.all() {
+	for _, pod := range s.kl.podManager.all() {
 		w := s.kl.workers.get(pod.UID)
-		if w == nil || w.terminated || (priorityOf(pod) >= systemCritical) != critical {
+		if w == nil || w.terminated || (priorityOf(pod) >= systemCriticalPriority) != critical {
 			continue
 		}
 		waiting = append(waiting, w)
-		grace := int64(within / time.Second)
+		grace := int64(gracePeriod / time.Second)
 		if own := pod.Spec.TerminationGracePeriodSeconds; own != nil {
 			grace = min(grace, *own)
 		}
 		s.kl.scope.Go("node shutdown", func(p *sim.Proc) {
-			s.kl.killNow(p, w, &grace, s.kl.disrupted(reason, message, message))
+			s.kl.killNow(p, w, &grace, s.kl.disruptedStatusFunc(reason, message, message))
 		})
 	}
-	deadline := p.Now().Add(within)
+	deadline := p.Now().Add(gracePeriod)
 	for _, w := range waiting {
 		for !w.terminated && p.Now() < deadline {
 			p.Sleep(min(100*time.Millisecond, deadline.Sub(p.Now())))
@@ -70,10 +70,10 @@ func (s *nodeShutdown) end(p *sim.Proc, critical bool, within time.Duration) {
 }
 
 // systemCriticalPriority is the lowest priority of a critical pod (scheduling.SystemCriticalPriority).
-const systemCritical = 2_000_000_000
+const systemCriticalPriority = 2_000_000_000
 
 // isCritical reports whether a pod is a static pod, a mirror pod or has system-critical priority
 // (kubetypes.IsCriticalPod).
 func isCritical(pod *corev1.Pod) bool {
-	return isStatic(pod) || isMirror(pod) || priorityOf(pod) >= systemCritical
+	return isStatic(pod) || isMirror(pod) || priorityOf(pod) >= systemCriticalPriority
 }

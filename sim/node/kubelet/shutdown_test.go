@@ -11,8 +11,8 @@ import (
 
 // From v1.27 on, a pod that exits with 0 during shutdown is Succeeded and has no reason. All pods get the
 // DisruptionTarget condition.
-func TestConfiguredShutdownEndsPodsBeforeTheMachine(t *testing.T) {
-	b := newBench(t, 1)
+func TestGracefulShutdownTerminatesPodsFirst(t *testing.T) {
+	b := newFixture(t, 1)
 	b.args = append(b.args, "--config=/var/lib/kubelet/config.yaml")
 	require.NoError(t, b.machine.Disk().WriteFileSync("/var/lib/kubelet/config.yaml",
 		[]byte("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"+
@@ -30,11 +30,11 @@ func TestConfiguredShutdownEndsPodsBeforeTheMachine(t *testing.T) {
 	b.put(testPod("late", "", ""))
 	b.run(3 * time.Second)
 	assert.True(t, done)
-	assert.Equal(t, corev1.PodSucceeded, b.pod("a").Status.Phase, b.life("a", at))
-	assert.Equal(t, corev1.PodFailed, b.pod("shell").Status.Phase, b.life("shell", at))
+	assert.Equal(t, corev1.PodSucceeded, b.pod("a").Status.Phase, b.podHistory("a", at))
+	assert.Equal(t, corev1.PodFailed, b.pod("shell").Status.Phase, b.podHistory("shell", at))
 	assert.Equal(t, "Terminated", b.pod("shell").Status.Reason)
 	for _, name := range []string{"a", "shell"} {
-		target := conditionIn(b.pod(name).Status.Conditions, corev1.DisruptionTarget)
+		target := findCondition(b.pod(name).Status.Conditions, corev1.DisruptionTarget)
 		require.NotNil(t, target, name)
 		assert.Equal(t, "TerminationByKubelet", target.Reason)
 	}
@@ -42,7 +42,7 @@ func TestConfiguredShutdownEndsPodsBeforeTheMachine(t *testing.T) {
 }
 
 func TestShutdownIsNotHeldUpUnlessConfigured(t *testing.T) {
-	b := startOutage(t, 1)
+	b := newFixtureWithPod(t, 1)
 	done := false
 	b.kubelet.View().(*Kubelet).Shutdown(func() { done = true })
 	assert.True(t, done)

@@ -23,7 +23,7 @@ import (
 
 // rootCAConfigMap is the name of the ConfigMap with the cluster's CA certificate, which a controller publishes in every
 // namespace.
-const rootCA = "kube-root-ca.crt"
+const rootCAConfigMap = "kube-root-ca.crt"
 
 // sourceKey identifies a ConfigMap or a Secret.
 type sourceKey struct {
@@ -39,12 +39,14 @@ func (k *sourceKey) String() string {
 }
 
 // sourceNotFoundError reports a ConfigMap or Secret that does not exist.
-type missing struct{ key sourceKey }
+type sourceNotFoundError struct{ key sourceKey }
 
-func (m *missing) Error() string { return fmt.Sprintf("%s %q not found", m.key.String(), m.key.name) }
+func (m *sourceNotFoundError) Error() string {
+	return fmt.Sprintf("%s %q not found", m.key.String(), m.key.name)
+}
 
 // cachedSource is a ConfigMap or Secret in the kubelet's cache, with the pods that reference it.
-type heldSource struct {
+type cachedSource struct {
 	object api.Object
 	pods   []types.UID
 	stale  bool // the object must be fetched again
@@ -52,9 +54,9 @@ type heldSource struct {
 
 // fetchSource fetches a ConfigMap or Secret and reports whether it contains dataKey; an empty dataKey always matches.
 // The object is fetched once per pod and cached while any pod references it. An error means that it could not be read.
-func (kl *Kubelet) source(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string) (has bool, err error) {
+func (kl *Kubelet) fetchSource(p *sim.Proc, pod *corev1.Pod, key sourceKey, dataKey string) (has bool, err error) {
 	if held := kl.sources[key]; held != nil && !held.stale && slices.Contains(held.pods, pod.UID) &&
-		hasKey(held.object, named) {
+		hasKey(held.object, dataKey) {
 		return true, nil
 	}
 	resource := api.ConfigMaps
@@ -62,15 +64,15 @@ func (kl *Kubelet) source(p *sim.Proc, pod *corev1.Pod, key sourceKey, named str
 		resource = api.Secrets
 	}
 	resp, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.namespace, Name: key.name,
-		Within: heartbeatTimeout})
+		Timeout: heartbeatTimeout})
 	held := kl.sources[key]
 	switch {
 	case api.IsNotFound(err):
-		return false, &missing{key}
+		return false, &sourceNotFoundError{key}
 	case err != nil && held == nil:
 		return false, fmt.Errorf("failed to sync %s cache: timed out waiting for the condition", key.String())
 	case held == nil:
-		held = &heldSource{}
+		held = &cachedSource{}
 		kl.sources[key] = held
 	}
 	if err == nil {
@@ -79,7 +81,7 @@ func (kl *Kubelet) source(p *sim.Proc, pod *corev1.Pod, key sourceKey, named str
 	if !slices.Contains(held.pods, pod.UID) {
 		held.pods = append(held.pods, pod.UID)
 	}
-	return hasKey(held.object, named), nil
+	return hasKey(held.object, dataKey), nil
 }
 
 // forgetSources drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).
@@ -109,23 +111,23 @@ func hasKey(obj api.Object, key string) bool {
 }
 
 // fetchOptionalSource is like fetchSource, but tolerates a missing object or key if optional is true.
-func (kl *Kubelet) sourceFor(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string,
-	may *bool) (has bool, err error) {
-	has, err = kl.source(p, pod, key, named)
-	if absent := (*missing)(nil); may != nil && *may && (err == nil || errors.As(err, &absent)) {
+func (kl *Kubelet) fetchOptionalSource(p *sim.Proc, pod *corev1.Pod, key sourceKey, dataKey string,
+	optional *bool) (has bool, err error) {
+	has, err = kl.fetchSource(p, pod, key, dataKey)
+	if absent := (*sourceNotFoundError)(nil); optional != nil && *optional && (err == nil || errors.As(err, &absent)) {
 		return true, nil
 	}
 	return has, err
 }
 
 // checkEnvSources checks that the ConfigMaps and Secrets for a container's environment exist.
-func (kl *Kubelet) environment(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
+func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
 	for _, from := range spec.EnvFrom {
 		var err error
 		if r := from.ConfigMapRef; r != nil {
-			_, err = kl.sourceFor(p, pod, sourceKey{false, pod.Namespace, r.Name}, "", r.Optional)
+			_, err = kl.fetchOptionalSource(p, pod, sourceKey{false, pod.Namespace, r.Name}, "", r.Optional)
 		} else if r := from.SecretRef; r != nil {
-			_, err = kl.sourceFor(p, pod, sourceKey{true, pod.Namespace, r.Name}, "", r.Optional)
+			_, err = kl.fetchOptionalSource(p, pod, sourceKey{true, pod.Namespace, r.Name}, "", r.Optional)
 		}
 		if err != nil {
 			return err
@@ -135,10 +137,10 @@ func (kl *Kubelet) environment(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		var err error
 		if from := env.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
 			r := from.ConfigMapKeyRef
-			err = kl.needsKey(p, pod, sourceKey{false, pod.Namespace, r.Name}, r.Key, r.Optional)
+			err = kl.checkEnvKey(p, pod, sourceKey{false, pod.Namespace, r.Name}, r.Key, r.Optional)
 		} else if from != nil && from.SecretKeyRef != nil {
 			r := from.SecretKeyRef
-			err = kl.needsKey(p, pod, sourceKey{true, pod.Namespace, r.Name}, r.Key, r.Optional)
+			err = kl.checkEnvKey(p, pod, sourceKey{true, pod.Namespace, r.Name}, r.Key, r.Optional)
 		}
 		if err != nil {
 			return err
@@ -148,8 +150,8 @@ func (kl *Kubelet) environment(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 }
 
 // checkEnvKey checks that the key for one environment variable exists.
-func (kl *Kubelet) needsKey(p *sim.Proc, pod *corev1.Pod, key sourceKey, named string, may *bool) error {
-	has, err := kl.sourceFor(p, pod, key, named, may)
+func (kl *Kubelet) checkEnvKey(p *sim.Proc, pod *corev1.Pod, key sourceKey, dataKey string, optional *bool) error {
+	has, err := kl.fetchOptionalSource(p, pod, key, dataKey, optional)
 	if err != nil || has {
 		return err
 	}
@@ -157,21 +159,21 @@ func (kl *Kubelet) needsKey(p *sim.Proc, pod *corev1.Pod, key sourceKey, named s
 	if key.secret {
 		kind = "Secret"
 	}
-	return fmt.Errorf("couldn't find key %s in %s %s/%s", named, kind, key.namespace, key.name)
+	return fmt.Errorf("couldn't find key %s in %s %s/%s", dataKey, kind, key.namespace, key.name)
 }
 
 // checkVolumes checks the sources of a pod's volumes, and returns the first volume whose source is unavailable.
-func (kl *Kubelet) missingSource(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
+func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		switch {
 		case v.HostPath != nil:
-			err = hostPath(kl.machine.Disk(), v.HostPath)
+			err = checkHostPath(kl.machine.Disk(), v.HostPath)
 		case v.PersistentVolumeClaim != nil || v.Ephemeral != nil:
 			claim, _ := api.ClaimName(pod, v)
-			err = kl.missingVolume(p, pod, claim)
+			err = kl.checkClaim(p, pod, claim)
 		default:
-			err = kl.missingObject(p, pod, v)
+			err = kl.checkVolumeObjects(p, pod, v)
 		}
 		if err != nil {
 			return v.Name, err
@@ -181,14 +183,14 @@ func (kl *Kubelet) missingSource(p *sim.Proc, pod *corev1.Pod) (volume string, e
 }
 
 // checkVolumeObjects checks that a volume's ConfigMaps and Secrets exist.
-func (kl *Kubelet) missingObject(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+func (kl *Kubelet) checkVolumeObjects(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
 	switch c, s := v.ConfigMap, v.Secret; {
 	case c != nil:
-		return kl.missingFile(p, pod, sourceKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
+		return kl.checkVolumeKeys(p, pod, sourceKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
 	case s != nil:
-		return kl.missingFile(p, pod, sourceKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
+		return kl.checkVolumeKeys(p, pod, sourceKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
 	case v.Projected != nil:
-		return kl.missingProjection(p, pod, v.Projected)
+		return kl.checkProjectedVolume(p, pod, v.Projected)
 	}
 	return nil
 }
@@ -196,15 +198,15 @@ func (kl *Kubelet) missingObject(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume)
 // checkHostPath validates a hostPath volume, and creates the path if its type allows that
 // (pkg/volume/hostpath/host_path.go checkType, v1.36). In reality, containerd creates the directory for a volume
 // without a type.
-func hostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
+func checkHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	kind := corev1.HostPathUnset
 	if v.Type != nil {
 		kind = *v.Type
 	}
-	file := fileOf(v)
+	file := resolveHostPath(v)
 	isDir, exists := disk.IsDir(file), disk.Exists(file)
 	content, _ := disk.Read(file) // content is nil if the path is not a file
-	special, _ := content.(hardware.Special)
+	special, _ := content.(hardware.SpecialFile)
 	wrong := func(wanted string) error {
 		return fmt.Errorf("hostPath type check failed: %s is not a %s", v.Path, wanted)
 	}
@@ -245,7 +247,7 @@ func hostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 }
 
 // resolveHostPath returns the path on the machine that a hostPath volume refers to.
-func fileOf(v *corev1.HostPathVolumeSource) string {
+func resolveHostPath(v *corev1.HostPathVolumeSource) string {
 	file := path.Clean(v.Path)
 	if below, ok := strings.CutPrefix(file+"/", "/var/run/"); ok { // /var/run is a symlink to /run
 		file = path.Clean("/run/" + below)
@@ -255,8 +257,8 @@ func fileOf(v *corev1.HostPathVolumeSource) string {
 
 // CreateHostPath creates the file, directory, socket or device that a hostPath volume requires, unless the path already
 // exists.
-func Provide(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
-	file := fileOf(v)
+func CreateHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
+	file := resolveHostPath(v)
 	if v.Type == nil || disk.Exists(file) {
 		return nil // a path without a type is created when a pod mounts it
 	}
@@ -275,15 +277,15 @@ func Provide(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	return nil
 }
 
-func (kl *Kubelet) missingProjection(p *sim.Proc, pod *corev1.Pod, v *corev1.ProjectedVolumeSource) error {
+func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.ProjectedVolumeSource) error {
 	for i := range v.Sources {
-		if c := v.Sources[i].ConfigMap; c != nil && c.Name != rootCA {
-			if err := kl.missingFile(p, pod, sourceKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
+		if c := v.Sources[i].ConfigMap; c != nil && c.Name != rootCAConfigMap {
+			if err := kl.checkVolumeKeys(p, pod, sourceKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
 				return err
 			}
 		}
 		if s := v.Sources[i].Secret; s != nil {
-			if err := kl.missingFile(p, pod, sourceKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
+			if err := kl.checkVolumeKeys(p, pod, sourceKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
 				return err
 			}
 		}
@@ -292,13 +294,13 @@ func (kl *Kubelet) missingProjection(p *sim.Proc, pod *corev1.Pod, v *corev1.Pro
 }
 
 // checkVolumeKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
-func (kl *Kubelet) missingFile(p *sim.Proc, pod *corev1.Pod, key sourceKey, items []corev1.KeyToPath,
-	may *bool) error {
-	if _, err := kl.sourceFor(p, pod, key, "", may); err != nil {
+func (kl *Kubelet) checkVolumeKeys(p *sim.Proc, pod *corev1.Pod, key sourceKey, items []corev1.KeyToPath,
+	optional *bool) error {
+	if _, err := kl.fetchOptionalSource(p, pod, key, "", optional); err != nil {
 		return err
 	}
 	for _, item := range items {
-		switch has, err := kl.sourceFor(p, pod, key, item.Key, may); {
+		switch has, err := kl.fetchOptionalSource(p, pod, key, item.Key, optional); {
 		case err != nil:
 			return err
 		case !has && key.secret:
@@ -319,7 +321,7 @@ func (kl *Kubelet) missingFile(p *sim.Proc, pod *corev1.Pod, key sourceKey, item
 var errNotAttached = errors.New("volume not attached according to node status for volume")
 
 // checkClaim checks that a claim is bound and its volume is attached to this node.
-func (kl *Kubelet) missingVolume(p *sim.Proc, pod *corev1.Pod, name string) error {
+func (kl *Kubelet) checkClaim(p *sim.Proc, pod *corev1.Pod, name string) error {
 	claim, err := api.GetObject[*corev1.PersistentVolumeClaim](p, kl.client, pod.Namespace, name)
 	switch {
 	case err != nil:
@@ -331,7 +333,7 @@ func (kl *Kubelet) missingVolume(p *sim.Proc, pod *corev1.Pod, name string) erro
 	if err != nil {
 		return err
 	}
-	kl.noteClaim(api.KeyOf(claim), volume)
+	kl.recordClaimDir(api.KeyOf(claim), volume)
 	if !api.Attachable(volume) {
 		return nil
 	}

@@ -44,14 +44,14 @@ func (f *fileSource) start() {
 		f.kl.fileReady = true
 		return
 	}
-	f.kl.machine.Disk().Watch(f.dir, f.kl.scope, f.event)
-	f.read()
+	f.kl.machine.Disk().Watch(f.dir, f.kl.scope, f.onFileEvent)
+	f.readAll()
 	f.kl.fileReady = true
-	f.kl.housekeepingSoon()
+	f.kl.scheduleHousekeeping()
 }
 
 // readAll rereads the whole manifest directory. Pods whose files are missing or unreadable are removed.
-func (f *fileSource) read() {
+func (f *fileSource) readAll() {
 	pods, files := map[string]*corev1.Pod{}, map[string]string{}
 	var order []string
 	for _, file := range f.kl.machine.Disk().List(f.dir) {
@@ -63,7 +63,7 @@ func (f *fileSource) read() {
 		}
 		pod, err := f.parse(file)
 		if err != nil {
-			f.failed(file, err)
+			f.reportInvalidManifest(file, err)
 			continue
 		}
 		if pod == nil {
@@ -75,12 +75,12 @@ func (f *fileSource) read() {
 		}
 		pods[name], files[file] = pod, name
 	}
-	f.become(pods, order)
+	f.replacePods(pods, order)
 	f.files = files
 }
 
 // onFileEvent handles an inotify event for a file that was written, created, moved or removed.
-func (f *fileSource) event(file string) {
+func (f *fileSource) onFileEvent(file string) {
 	if path.Dir(file) != path.Clean(f.dir) || strings.HasPrefix(path.Base(file), ".") {
 		return
 	}
@@ -91,15 +91,15 @@ func (f *fileSource) event(file string) {
 	if !f.kl.machine.Disk().Exists(file) {
 		delete(pods, f.files[file])
 		delete(f.files, file)
-		f.become(pods, order)
+		f.replacePods(pods, order)
 		return
 	}
 	pod, err := f.parse(file)
 	if err != nil {
-		f.failed(file, err)
-		due := nextTick(f.kl.loop, f.kl.kernel.Now()+1, f.kl.config.fileCheck)
+		f.reportInvalidManifest(file, err)
+		due := nextTick(f.kl.loopStart, f.kl.kernel.Now()+1, f.kl.config.fileCheckFrequency)
 		if !f.timer.Pending() {
-			f.timer = f.kl.scope.At(due, "read manifests", f.read)
+			f.timer = f.kl.scope.At(due, "read manifests", f.readAll)
 		}
 		return
 	}
@@ -111,17 +111,17 @@ func (f *fileSource) event(file string) {
 		order = append(order, name)
 	}
 	pods[name], f.files[file] = pod, name
-	f.become(pods, order)
+	f.replacePods(pods, order)
 }
 
-func (f *fileSource) failed(file string, err error) {
+func (f *fileSource) reportInvalidManifest(file string, err error) {
 	f.kl.scope.Emit(sim.Event{Level: sim.Story, Reason: "InvalidManifest", Object: "node/" + f.kl.config.nodeName,
 		Message: "can't process manifest file " + file + ": " + err.Error()})
 }
 
 // replacePods replaces the set of static pods and sends the difference to the sync loop: removals first, then
 // additions.
-func (f *fileSource) become(pods map[string]*corev1.Pod, order []string) {
+func (f *fileSource) replacePods(pods map[string]*corev1.Pod, order []string) {
 	was, before := f.pods, f.order
 	f.pods, f.order = pods, nil
 	for _, name := range before {
@@ -155,14 +155,14 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	case pod.Name == "":
 		return nil, errors.New("invalid pod: name is needed for the pod")
 	}
-	f.defaults(pod, file)
+	f.applyDefaults(pod, file)
 	if rendered {
 		return pod, nil
 	}
 	if wrong, _ := validation.Create(pod); len(wrong) > 0 {
 		return nil, fmt.Errorf("invalid pod: %v", wrong)
 	}
-	if needs := needsAPI(pod); needs != "" && f.kl.options.Release.Minor >= 34 {
+	if needs := referencedAPIObjects(pod); needs != "" && f.kl.options.Release.Minor >= 34 {
 		return nil, errors.New("static pods may not reference " + needs)
 	}
 	return pod, nil
@@ -174,8 +174,8 @@ func (f *fileSource) decode(file string) (pod *corev1.Pod, rendered bool, err er
 	if err != nil {
 		return nil, false, err
 	}
-	if r, ok := content.(*hardware.Rendered); ok {
-		if pod, ok := r.Of.(*corev1.Pod); ok {
+	if r, ok := content.(*hardware.LazyText); ok {
+		if pod, ok := r.Value.(*corev1.Pod); ok {
 			return pod.DeepCopy(), true, nil
 		}
 	}
@@ -198,7 +198,7 @@ func (f *fileSource) decode(file string) (pod *corev1.Pod, rendered bool, err er
 
 // referencedAPIObjects names the kind of API object that a static pod refers to, or returns "" if there is none
 // (podutil.HasAPIObjectReference).
-func needsAPI(pod *corev1.Pod) string {
+func referencedAPIObjects(pod *corev1.Pod) string {
 	if pod.Spec.ServiceAccountName != "" {
 		return "serviceaccounts"
 	}
@@ -237,7 +237,7 @@ func needsAPI(pod *corev1.Pod) string {
 }
 
 // applyDefaults applies the kubelet's static pod defaults (upstream's applyDefaults) and the API's defaults.
-func (f *fileSource) defaults(pod *corev1.Pod, file string) {
+func (f *fileSource) applyDefaults(pod *corev1.Pod, file string) {
 	node := f.kl.config.nodeName
 	if pod.UID == "" {
 		text, err := pod.Marshal()
@@ -267,7 +267,7 @@ func (f *fileSource) defaults(pod *corev1.Pod, file string) {
 func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 	deleted := false
 	if mirror != nil && (mirror.DeletionTimestamp != nil || !isMirrorOf(mirror, pod)) {
-		_, err := kl.client.Do(p, deleteRequest(mirror))
+		_, err := kl.client.Do(p, deleteMirrorRequest(mirror))
 		deleted = err == nil
 	}
 	if mirror != nil && !deleted {
@@ -279,15 +279,15 @@ func (kl *Kubelet) reconcileMirror(p *sim.Proc, pod, mirror *corev1.Pod) {
 	}
 	// Errors, including AlreadyExists, are handled by the next sync.
 	_, _ = kl.client.Do(p, &api.Request{Verb: api.Create, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name,
-		Object: mirrorOf(pod, node)})
+		Object: newMirrorPod(pod, node)})
 }
 
 // createMirrorPods creates the mirror pods as soon as the Node exists, instead of at each static pod's next sync. It is
 // used from v1.33 on (fastStaticPodsRegistration).
-func (kl *Kubelet) mirrorAll(p *sim.Proc) {
-	for _, pod := range kl.known.all() {
+func (kl *Kubelet) createMirrorPods(p *sim.Proc) {
+	for _, pod := range kl.podManager.all() {
 		if isStatic(pod) {
-			kl.reconcileMirror(p, pod, kl.known.mirrorOf(pod))
+			kl.reconcileMirror(p, pod, kl.podManager.mirrorOf(pod))
 		}
 	}
 }
@@ -297,7 +297,7 @@ func isMirrorOf(mirror, pod *corev1.Pod) bool {
 }
 
 // newMirrorPod returns the mirror pod for a static pod, owned by the Node.
-func mirrorOf(pod *corev1.Pod, node *corev1.Node) *corev1.Pod {
+func newMirrorPod(pod *corev1.Pod, node *corev1.Node) *corev1.Pod {
 	mirror := pod.DeepCopy()
 	mirror.UID = ""
 	mirror.Annotations[corev1.MirrorPodAnnotationKey] = pod.Annotations[configHashAnnotation]
@@ -308,7 +308,7 @@ func mirrorOf(pod *corev1.Pod, node *corev1.Node) *corev1.Pod {
 }
 
 // deleteMirrorRequest returns a request that deletes a mirror pod immediately, provided that its UID still matches.
-func deleteRequest(mirror *corev1.Pod) *api.Request {
+func deleteMirrorRequest(mirror *corev1.Pod) *api.Request {
 	zero := int64(0)
 	return &api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: mirror.Namespace, Name: mirror.Name,
 		GracePeriodSeconds: &zero, Preconditions: &metav1.Preconditions{UID: &mirror.UID}}

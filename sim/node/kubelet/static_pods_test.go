@@ -28,13 +28,13 @@ spec:
     imagePullPolicy: IfNotPresent
 `
 
-func (b *bench) write(text string) sim.Time {
+func (b *fixture) writeManifest(text string) sim.Time {
 	require.NoError(b.t, b.machine.Disk().WriteFileSync(manifestFile, []byte(text)))
 	return b.kernel.Now()
 }
 
 // runsOf returns the start and exit times of a pod's containers, in seconds after since.
-func (b *bench) runsOf(object string, since sim.Time) (starts, ends []float64) {
+func (b *fixture) runsOf(object string, since sim.Time) (starts, ends []float64) {
 	for _, e := range b.kernel.Trace().Events() {
 		if e.T < since || e.Object != object {
 			continue
@@ -53,10 +53,10 @@ const staticPod = "st-" + testNode
 
 // The expected times were recorded in truth/kubelet 08b.
 func TestStaticPodFollowsItsManifest(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(10 * time.Second)
 	object := "pod/default/" + staticPod
-	at := b.write(staticManifest)
+	at := b.writeManifest(staticManifest)
 	b.run(12 * time.Second)
 	starts, _ := b.runsOf(object, at)
 	require.Len(t, starts, 1)
@@ -66,7 +66,7 @@ func TestStaticPodFollowsItsManifest(t *testing.T) {
 	assert.Equal(t, corev1.PodRunning, mirror.Status.Phase)
 	assert.NotEmpty(t, mirror.Annotations[corev1.MirrorPodAnnotationKey])
 
-	at = b.write(strings.Replace(staticManifest, "app:1", "app:2", 1))
+	at = b.writeManifest(strings.Replace(staticManifest, "app:1", "app:2", 1))
 	b.run(30 * time.Second)
 	starts, ends := b.runsOf(object, at)
 	require.Len(t, ends, 1)
@@ -87,14 +87,14 @@ func TestStaticPodFollowsItsManifest(t *testing.T) {
 }
 
 func TestManifestMovedAwayAndBackRestartsThePod(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(10 * time.Second)
-	b.write(staticManifest)
+	b.writeManifest(staticManifest)
 	b.run(15 * time.Second)
 	b.machine.Disk().Remove(manifestFile)
 	at := b.kernel.Now()
 	b.run(500 * time.Millisecond)
-	b.write(staticManifest)
+	b.writeManifest(staticManifest)
 	b.run(20 * time.Second)
 	starts, ends := b.runsOf("pod/default/"+staticPod, at)
 	require.Len(t, ends, 1)
@@ -104,11 +104,11 @@ func TestManifestMovedAwayAndBackRestartsThePod(t *testing.T) {
 }
 
 func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(10 * time.Second)
-	b.write(staticManifest)
+	b.writeManifest(staticManifest)
 	b.run(15 * time.Second)
-	at := b.write("apiVersion: v1\nkind: Pod\n  broken")
+	at := b.writeManifest("apiVersion: v1\nkind: Pod\n  broken")
 	b.run(30 * time.Second)
 	_, ends := b.runsOf("pod/default/"+staticPod, at)
 	require.Len(t, ends, 1)
@@ -119,9 +119,9 @@ func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
 // Recorded in truth/kubelet 08b: a deleted mirror pod is recreated in 0.02s, or only at the next sync if it was
 // force-deleted.
 func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(10 * time.Second)
-	b.write(staticManifest)
+	b.writeManifest(staticManifest)
 	b.run(15 * time.Second)
 	at := b.kernel.Now()
 	old := b.pod(staticPod)
@@ -142,10 +142,10 @@ func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 
 // If a mirror pod is recreated while a status update for the old one is in flight, the new one soon gets the static
 // pod's status, even though that status no longer changes.
-func TestNewMirrorPodIsToldTheStatus(t *testing.T) {
-	b := newBench(t, 1)
+func TestRecreatedMirrorPodGetsTheStatus(t *testing.T) {
+	b := newFixture(t, 1)
 	b.run(10 * time.Second)
-	b.write(staticManifest)
+	b.writeManifest(staticManifest)
 	b.run(15 * time.Second)
 	zero, old := int64(0), b.pod(staticPod)
 	again := old.DeepCopy()
@@ -160,21 +160,21 @@ func TestNewMirrorPodIsToldTheStatus(t *testing.T) {
 }
 
 func TestStaticPodRunsASimulatedProgram(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	started := 0
 	b.runtime = containerd.New(b.machine, containerd.Options{
-		Programs: func(string, string) containerd.Program { return crashing(&started) }})
+		Programs: func(string, string) containerd.Program { return crashingProgram(&started) }})
 	text := strings.Replace(staticManifest, "spec:", "spec:\n  hostNetwork: true", 1)
 	text = strings.Replace(text, "    image:", "    command: [kube-scheduler, --leader-elect=true]\n    image:", 1)
 	b.run(10 * time.Second)
-	b.write(text)
+	b.writeManifest(text)
 	b.run(30 * time.Second)
 	assert.Equal(t, 3, started, "at once, at once again, then after a back-off")
 	assert.Equal(t, int32(2), b.pod(staticPod).Status.ContainerStatuses[0].RestartCount)
 }
 
 // crashingProgram returns a program that exits with status 1 after two seconds.
-func crashing(started *int) containerd.Program {
+func crashingProgram(started *int) containerd.Program {
 	return func(p *hardware.Process, argv []string) {
 		*started++
 		p.Scope().After(2*time.Second, "crash", func() { p.Exit(1, "leaderelection lost") })

@@ -18,27 +18,27 @@ import (
 
 // statusManager caches pod statuses and posts them to the API server.
 type statusManager struct {
-	kl      *Kubelet
-	byUID   map[types.UID]*podStatus
-	pending []*podStatus // statuses waiting to be posted, in the order in which they changed
-	batch   int          // how many pending statuses to post now; the rest wait for the next change or tick
-	full    bool         // the current batch belongs to the periodic full sync
-	timer   sim.Timer
-	post    posting
+	kl             *Kubelet
+	byUID          map[types.UID]*podStatus
+	pending        []*podStatus // statuses waiting to be posted, in the order in which they changed
+	batchRemaining int          // how many pending statuses to post now; the rest wait for the next change or tick
+	isFullSync     bool         // the current batch belongs to the periodic full sync
+	timer          sim.Timer
+	poster         statusPoster
 }
 
 // podStatus is the latest status of a pod, with its version (versionedPodStatus).
 type podStatus struct {
-	uid             types.UID
-	pod             *corev1.Pod
-	status          *corev1.PodStatus
-	version, posted int
-	postedTo        types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
-	revision        string    // that object's resourceVersion after the write
-	finished        bool
-	queued          bool
-	reconcile       bool
-	cause           sim.EventID
+	uid                    types.UID
+	pod                    *corev1.Pod
+	status                 *corev1.PodStatus
+	version, postedVersion int
+	postedTo               types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
+	revision               string    // that object's resourceVersion after the write
+	finished               bool
+	queued                 bool
+	needsReconcile         bool
+	cause                  sim.EventID
 }
 
 // share saves memory by pointing to the status in the kubelet's copy of the API object, if the two are equal.
@@ -62,7 +62,7 @@ func sameTimes(a, b *corev1.PodStatus) bool {
 
 func (m *statusManager) init(kl *Kubelet) {
 	m.kl, m.byUID = kl, map[types.UID]*podStatus{}
-	m.post.init(m)
+	m.poster.init(m)
 }
 
 // get returns the latest status of a pod, or nil if there is none. The caller must not modify it.
@@ -81,10 +81,10 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	old := &pod.Status
 	if s != nil {
 		old = s.status
-	} else if mirror := m.kl.known.mirrorOf(pod); mirror != nil {
+	} else if mirror := m.kl.podManager.mirrorOf(pod); mirror != nil {
 		old = &mirror.Status
 	}
-	m.stamp(status, old)
+	m.setTimestamps(status, old)
 	if s != nil && !finished && sameStatus(s.status, status) {
 		s.pod = m.newest(pod)
 		return
@@ -99,14 +99,14 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 	s.version++
 	s.finished = s.finished || finished
 	m.queue(s)
-	m.signal()
+	m.postPending()
 	m.kl.probes.statusChanged(s.uid)
 }
 
 // newest returns the pod manager's current version of a pod. The caller may hold an older version, which should not be
 // kept alive.
 func (m *statusManager) newest(pod *corev1.Pod) *corev1.Pod {
-	if now := m.kl.known.get(pod.UID); now != nil {
+	if now := m.kl.podManager.get(pod.UID); now != nil {
 		return now
 	}
 	return pod
@@ -120,11 +120,11 @@ func (m *statusManager) refresh(pod *corev1.Pod) {
 }
 
 // setTimestamps sets the conditions' transition times and the pod's start time.
-func (m *statusManager) stamp(status, old *corev1.PodStatus) {
+func (m *statusManager) setTimestamps(status, old *corev1.PodStatus) {
 	now := m.kl.now()
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
-		if !byKubelet(c.Type) && c.Type != corev1.DisruptionTarget {
+		if !isKubeletCondition(c.Type) && c.Type != corev1.DisruptionTarget {
 			continue
 		}
 		c.LastTransitionTime = now
@@ -144,7 +144,7 @@ func (m *statusManager) stamp(status, old *corev1.PodStatus) {
 }
 
 // setReadyToStart sets the PodReadyToStartContainers condition as soon as the sandbox exists.
-func (m *statusManager) readyToStart(pod *corev1.Pod) {
+func (m *statusManager) setReadyToStart(pod *corev1.Pod) {
 	s := m.byUID[pod.UID]
 	if s == nil || !m.kl.options.Release.PodReadyToStartContainers {
 		return
@@ -159,12 +159,12 @@ func (m *statusManager) readyToStart(pod *corev1.Pod) {
 }
 
 // setContainerReadiness updates a container's readiness as soon as its probe result changes (SetContainerReadiness).
-func (m *statusManager) containerReady(pod *corev1.Pod, id string, ready bool) {
+func (m *statusManager) setContainerReadiness(pod *corev1.Pod, id string, ready bool) {
 	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Ready = ready })
 }
 
 // setContainerStartup updates a container's Started field when its startup probe result changes (SetContainerStartup).
-func (m *statusManager) containerStarted(pod *corev1.Pod, id string, started bool) {
+func (m *statusManager) setContainerStartup(pod *corev1.Pod, id string, started bool) {
 	m.setContainer(pod, id, func(c *corev1.ContainerStatus) { c.Started = new(started) })
 }
 
@@ -181,7 +181,7 @@ func (m *statusManager) setContainer(pod *corev1.Pod, id string, set func(*corev
 			}
 		}
 	}
-	maker := statusMaker{kl: m.kl, pod: pod, old: s.status}
+	maker := statusBuilder{kl: m.kl, pod: pod, old: s.status}
 	ready, code, message := maker.containersReady(status)
 	for i := range status.Conditions {
 		c := &status.Conditions[i]
@@ -227,7 +227,7 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 			c.Ready = false
 		}
 	}
-	if m.kl.options.Release.EndedPodsAreTerminal && !isStatic(pod) && !terminalPhase(status.Phase) {
+	if m.kl.options.Release.DeletedPodsAreTerminal && !isStatic(pod) && !isTerminalPhase(status.Phase) {
 		status.Phase = corev1.PodFailed
 	}
 	m.update(pod, status, true)
@@ -253,7 +253,7 @@ func wasInitialized(pod *corev1.Pod) bool {
 func (m *statusManager) forget(uid types.UID) {
 	if s := m.byUID[uid]; s != nil {
 		delete(m.byUID, uid)
-		m.drop(s)
+		m.dequeue(s)
 	}
 }
 
@@ -264,7 +264,7 @@ func (m *statusManager) queue(s *podStatus) {
 	}
 }
 
-func (m *statusManager) drop(s *podStatus) {
+func (m *statusManager) dequeue(s *podStatus) {
 	if !s.queued {
 		return
 	}
@@ -275,20 +275,20 @@ func (m *statusManager) drop(s *podStatus) {
 }
 
 // postPending starts posting all pending statuses now.
-func (m *statusManager) signal() {
-	m.batch = len(m.pending)
-	m.post.wake()
+func (m *statusManager) postPending() {
+	m.batchRemaining = len(m.pending)
+	m.poster.wake()
 }
 
 // scheduleFullSync schedules the next full sync, which runs on a 10-second ticker.
-func (m *statusManager) later() {
+func (m *statusManager) scheduleFullSync() {
 	if m.timer.Pending() {
 		return
 	}
-	due := nextTick(m.kl.loop, m.kl.kernel.Now()+1, statusSyncPeriod)
+	due := nextTick(m.kl.loopStart, m.kl.kernel.Now()+1, statusSyncPeriod)
 	m.timer = m.kl.scope.At(due, "status sync", func() {
-		m.full = true
-		m.signal()
+		m.isFullSync = true
+		m.postPending()
 	})
 }
 
@@ -296,15 +296,15 @@ func (m *statusManager) later() {
 // containers have exited and been cleaned up. From v1.27 on, its phase must also be terminal (upstream's canBeDeleted).
 func (m *statusManager) canBeDeleted(pod *corev1.Pod, s *podStatus) bool {
 	return pod != nil && pod.DeletionTimestamp != nil && !isMirror(pod) && s.finished &&
-		(terminalPhase(pod.Status.Phase) || !m.kl.options.Release.EndedPodsAreTerminal)
+		(isTerminalPhase(pod.Status.Phase) || !m.kl.options.Release.DeletedPodsAreTerminal)
 }
 
 // onPodObserved compares a pod's status in the API with the kubelet's own. The next full sync reconciles any
 // difference, and deletes the pod if it has finished terminating.
-func (m *statusManager) observed(pod *corev1.Pod) {
+func (m *statusManager) onPodObserved(pod *corev1.Pod) {
 	uid := pod.UID
 	if isMirror(pod) {
-		static := m.kl.known.statics[fullName(pod.Namespace, pod.Name)]
+		static := m.kl.podManager.statics[fullName(pod.Namespace, pod.Name)]
 		if static == nil {
 			return
 		}
@@ -318,60 +318,60 @@ func (m *statusManager) observed(pod *corev1.Pod) {
 	if s.queued {
 		return
 	}
-	differs := s.revision != pod.ResourceVersion && !sameStatus(m.merged(s, pod), &pod.Status)
-	if differs || m.canBeDeleted(pod, s) && m.post.status != s {
-		s.reconcile = differs
+	differs := s.revision != pod.ResourceVersion && !sameStatus(m.mergeStatus(s, pod), &pod.Status)
+	if differs || m.canBeDeleted(pod, s) && m.poster.status != s {
+		s.needsReconcile = differs
 		s.cause = m.kl.kernel.Cause()
 		m.queue(s)
-		m.later()
+		m.scheduleFullSync()
 	}
 }
 
 // lateDeletionThreshold is the delay beyond which a deletion is reported as having waited for this kubelet. The value
 // is a heuristic.
-const goneLate = 30 * time.Second
+const lateDeletionThreshold = 30 * time.Second
 
 // reportLateDeletion emits a trace event for a pod whose deletion waited for this kubelet well beyond its grace period.
-func (m *statusManager) tellGone(pod *corev1.Pod) {
+func (m *statusManager) reportLateDeletion(pod *corev1.Pod) {
 	late := m.kl.machine.Clock().Now().Sub(pod.DeletionTimestamp.Time)
-	if late < goneLate {
+	if late < lateDeletionThreshold {
 		return
 	}
-	m.kl.scope.Emit(sim.Event{Level: storyFor(pod), Reason: "PodGone", Object: podEventName(pod),
+	m.kl.scope.Emit(sim.Event{Level: traceLevelFor(pod), Reason: "PodGone", Object: podEventName(pod),
 		Related: "node/" + m.kl.config.nodeName, Wait: late,
 		Message: "the deleted pod is finally removed: only its kubelet could confirm that it ended"})
 }
 
 // translateUID returns the UID under which the kubelet tracks an API pod: the static pod's UID for a mirror pod, and
 // the pod's own otherwise.
-func (m *statusManager) resolved(pod *corev1.Pod) types.UID {
+func (m *statusManager) translateUID(pod *corev1.Pod) types.UID {
 	if isMirror(pod) {
-		if static := m.kl.known.statics[fullName(pod.Namespace, pod.Name)]; static != nil {
+		if static := m.kl.podManager.statics[fullName(pod.Namespace, pod.Name)]; static != nil {
 			return static.UID
 		}
 	}
 	return pod.UID
 }
 
-// merged returns the status to write over the pod's current one (mergePodStatus). Conditions of other owners are kept,
+// mergeStatus returns the status to write over the pod's current one (mergePodStatus). Conditions of other owners are kept,
 // and the phase becomes terminal only when no container can run anymore.
-func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodStatus {
+func (m *statusManager) mergeStatus(s *podStatus, current *corev1.Pod) *corev1.PodStatus {
 	merged := new(*s.status)
 	list := make([]corev1.PodCondition, 0, len(s.status.Conditions))
 	for i := range current.Status.Conditions {
-		if c := &current.Status.Conditions[i]; !byKubelet(c.Type) {
+		if c := &current.Status.Conditions[i]; !isKubeletCondition(c.Type) {
 			list = append(list, *c)
 		}
 	}
 	for i := range s.status.Conditions {
-		if c := &s.status.Conditions[i]; byKubelet(c.Type) {
+		if c := &s.status.Conditions[i]; isKubeletCondition(c.Type) {
 			list = append(list, *c)
 		}
 	}
-	ends := !terminalPhase(current.Status.Phase) && terminalPhase(merged.Phase)
-	runs := ends && m.kl.options.Release.EndsAfterContainers && m.kl.workers.couldRun(s.uid)
+	ends := !isTerminalPhase(current.Status.Phase) && isTerminalPhase(merged.Phase)
+	runs := ends && m.kl.options.Release.TerminalAfterContainersStop && m.kl.workers.couldHaveRunningContainers(s.uid)
 	if ends && !runs { // DisruptionTarget is posted only once the pod has actually stopped
-		list = m.disrupted(list, s.status, &current.Status)
+		list = m.mergeDisruptionTarget(list, s.status, &current.Status)
 	}
 	merged.Conditions = list
 	merged.ResourceClaimStatuses = current.Status.ResourceClaimStatuses
@@ -381,27 +381,27 @@ func (m *statusManager) merged(s *podStatus, current *corev1.Pod) *corev1.PodSta
 		merged.Reason = current.Status.Reason
 		merged.Message = current.Status.Message
 	}
-	if terminalPhase(merged.Phase) {
-		m.unready(merged)
+	if isTerminalPhase(merged.Phase) {
+		m.markNotReady(merged)
 	}
 	return merged
 }
 
 // mergeDisruptionTarget adds the DisruptionTarget condition, which the kubelet shares with other components.
-func (m *statusManager) disrupted(list []corev1.PodCondition, ours, api *corev1.PodStatus) []corev1.PodCondition {
-	have := conditionIn(ours.Conditions, corev1.DisruptionTarget)
+func (m *statusManager) mergeDisruptionTarget(list []corev1.PodCondition, ours, api *corev1.PodStatus) []corev1.PodCondition {
+	have := findCondition(ours.Conditions, corev1.DisruptionTarget)
 	if have == nil {
 		return list
 	}
 	target := *have
-	if old := conditionIn(api.Conditions, target.Type); old == nil || old.Status != target.Status {
+	if old := findCondition(api.Conditions, target.Type); old == nil || old.Status != target.Status {
 		target.LastTransitionTime = m.kl.now()
 	}
 	return replaceCondition(list, &target)
 }
 
 // markNotReady sets the Ready and ContainersReady conditions of a terminal pod to False.
-func (m *statusManager) unready(status *corev1.PodStatus) {
+func (m *statusManager) markNotReady(status *corev1.PodStatus) {
 	code := "PodFailed"
 	if status.Phase == corev1.PodSucceeded {
 		code = "PodCompleted"
@@ -424,7 +424,7 @@ func sameStatus(a, b *corev1.PodStatus) bool {
 		return false
 	}
 	for i := range a.Conditions {
-		if c := &a.Conditions[i]; byKubelet(c.Type) && !sameCondition(c, b.Conditions) {
+		if c := &a.Conditions[i]; isKubeletCondition(c.Type) && !sameCondition(c, b.Conditions) {
 			return false
 		}
 	}
@@ -475,4 +475,4 @@ func sameState(a, b *corev1.ContainerState) bool {
 }
 
 // sameConditionCount detects added or removed conditions, including those that the kubelet does not own.
-func sameOthers(a, b *corev1.PodStatus) bool { return len(a.Conditions) == len(b.Conditions) }
+func sameConditionCount(a, b *corev1.PodStatus) bool { return len(a.Conditions) == len(b.Conditions) }

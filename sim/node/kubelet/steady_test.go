@@ -10,7 +10,7 @@ import (
 
 // BenchmarkSteadyNode measures one idle minute of a node with 20 pods: six Lease renewals and twenty resyncs.
 func BenchmarkSteadyNode(b *testing.B) {
-	node := newBench(b, 1)
+	node := newFixture(b, 1)
 	node.run(5 * time.Second)
 	for i := range 20 {
 		pod := withReadiness(testPod(fmt.Sprintf("pod-%d", i), "", ""))
@@ -29,7 +29,7 @@ func BenchmarkSteadyNode(b *testing.B) {
 
 // BenchmarkPodStart measures the start of a pod, from binding to Ready.
 func BenchmarkPodStart(b *testing.B) {
-	node := newBench(b, 1)
+	node := newFixture(b, 1)
 	node.run(5 * time.Second)
 	b.ReportAllocs()
 	i := 0
@@ -46,7 +46,7 @@ func BenchmarkPodStart(b *testing.B) {
 
 // An idle kubelet schedules only its visible work: Lease renewals and an occasional status update.
 func TestIdleKubeletSchedulesLittle(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	b.run(time.Minute)
 	steps := b.kernel.Steps()
 	writes := len(b.server.writes)
@@ -58,7 +58,7 @@ func TestIdleKubeletSchedulesLittle(t *testing.T) {
 // Idle pods schedule no events. Their skipped resyncs are replayed on demand, including their random draws, so later
 // behavior is unchanged.
 func TestSteadyPodsScheduleNothing(t *testing.T) {
-	b := newBench(t, 1)
+	b := newFixture(t, 1)
 	for i := range 20 {
 		b.put(testPod(fmt.Sprintf("pod-%d", i), "", ""))
 	}
@@ -77,10 +77,10 @@ func TestSteadyPodsScheduleNothing(t *testing.T) {
 	for _, e := range kl.resyncs.entries {
 		require.Greater(t, e.due, now)
 		require.LessOrEqual(t, e.due.Sub(now), 91*time.Second)
-		require.Zero(t, e.due.Sub(kl.loop)%syncTickerPeriod)
+		require.Zero(t, e.due.Sub(kl.loopStart)%syncTickerPeriod)
 	}
 	first := kl.resyncs.entries[0]
-	first.worker.rouse()
+	first.worker.wake()
 	require.True(t, first.worker.timer.Pending())
 	require.Len(t, kl.resyncs.entries, 19)
 	b.run(2 * time.Minute)

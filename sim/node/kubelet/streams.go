@@ -19,42 +19,42 @@ import (
 // Leaves out: the four-hour idle timeout, and a separate stderr for attach, which sends all output to stdout.
 
 // StreamOpened is the first message on a stream. The client may send messages after receiving it.
-type Opened struct {
+type StreamOpened struct {
 	Sandbox string // the ID of the sandbox whose ports are forwarded
 }
 
 // StreamOutput carries a command's output or a part of a log.
-type Output struct {
+type StreamOutput struct {
 	Stderr bool
 	Data   []byte
 }
 
 // StreamInput carries a client's data for a command's stdin.
-type Input struct {
+type StreamInput struct {
 	Data []byte
 	End  bool
 }
 
 // StreamIdle tells the client that no output is pending: the command is waiting for input, or the log has no new lines.
-type Idle struct {
+type StreamIdle struct {
 	Inputs int // the number of StreamInput messages that the kubelet has received
 }
 
 // StreamExit reports how a command exited.
-type Exit struct {
+type StreamExit struct {
 	Status int
 	Error  string // why the command could not start; "" if it ran
 }
 
 // ForwardRequest asks the kubelet to send a GET to a port of the sandbox. Without a path, it only tests the connection.
-type Forward struct {
+type ForwardRequest struct {
 	Connection int // a connection ID chosen by the client
 	Port       int
 	Path       string
 }
 
 // ForwardResponse is the response to a ForwardRequest.
-type Forwarded struct {
+type ForwardResponse struct {
 	Connection int
 	Page       *containerd.Page // nil if the request had no path or failed
 	Err        error
@@ -62,49 +62,49 @@ type Forwarded struct {
 
 // stream is the kubelet's end of a stream.
 type stream struct {
-	call    *hardware.Call
-	scope   *sim.Scope // killed when the stream ends
-	options url.Values
-	tty     bool   // output is formatted for a terminal
-	unsent  Output // output buffered during the current event
-	inputs  int
+	call       *hardware.Call
+	scope      *sim.Scope // killed when the stream ends
+	options    url.Values
+	tty        bool         // output is formatted for a terminal
+	unsent     StreamOutput // output buffered during the current event
+	inputCount int
 }
 
 // openStream handles a request for a stream. target holds the namespace, pod name and container name.
-func (kl *Kubelet) openStream(call *hardware.Call, action string, of []string, options url.Values) {
+func (kl *Kubelet) openStream(call *hardware.Call, action string, target []string, options url.Values) {
 	s := &stream{call: call, options: options}
 	switch action {
 	case "containerLogs":
-		if run, err := kl.findRun(of, s.is("previous")); err != nil {
+		if run, err := kl.findRun(target, s.boolOption("previous")); err != nil {
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		} else {
-			s.open(kl, Opened{}, func(p *sim.Proc) { s.log(p, run, kl.machine.Clock().Now()) })
+			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.sendLog(p, run, kl.machine.Clock().Now()) })
 		}
 	case "portForward":
-		if sandbox, err := kl.findSandbox(of, ""); err != nil {
-			call.Reply(&api.Response{Status: statusNotFound, Body: fmt.Sprintf("pod not found (%q)", of[1]+"_"+of[0])})
+		if sandbox, err := kl.findSandbox(target, ""); err != nil {
+			call.Reply(&api.Response{Status: statusNotFound, Body: fmt.Sprintf("pod not found (%q)", target[1]+"_"+target[0])})
 		} else {
-			s.open(kl, Opened{Sandbox: sandbox.ID}, func(p *sim.Proc) { s.forward(p, kl, of, sandbox.ID) })
+			s.open(kl, StreamOpened{Sandbox: sandbox.ID}, func(p *sim.Proc) { s.forward(p, kl, target, sandbox.ID) })
 		}
 	case "attach":
-		if run := kl.findRunning(call, action, of); run != nil {
-			s.open(kl, Opened{}, func(p *sim.Proc) { s.attach(p, run) })
+		if run := kl.findRunning(call, action, target); run != nil {
+			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.attach(p, run) })
 		}
 	default:
-		if run := kl.findRunning(call, action, of); run != nil {
-			s.open(kl, Opened{}, func(p *sim.Proc) { s.exec(p, run) })
+		if run := kl.findRunning(call, action, target); run != nil {
+			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.exec(p, run) })
 		}
 	}
 }
 
-func (s *stream) is(option string) bool { return s.options.Get(option) == "true" }
+func (s *stream) boolOption(option string) bool { return s.options.Get(option) == "true" }
 
 // open runs work for the stream until it returns or the client disconnects.
-func (s *stream) open(kl *Kubelet, first Opened, work func(*sim.Proc)) {
+func (s *stream) open(kl *Kubelet, first StreamOpened, work func(*sim.Proc)) {
 	s.scope = kl.process.Scope().Child("stream")
 	s.call.OnCancel(func() { s.scope.Kill("the client has left") })
 	s.send(first)
-	s.scope.Begin("stream", func(p *sim.Proc) {
+	s.scope.GoInline("stream", func(p *sim.Proc) {
 		work(p)
 		s.flush()
 		s.call.Reply(&api.Response{Status: statusOK})
@@ -127,7 +127,7 @@ func (s *stream) flush() {
 	s.unsent.Data = nil
 }
 
-func (s *stream) idle() { s.send(Idle{s.inputs}) }
+func (s *stream) sendIdle() { s.send(StreamIdle{s.inputCount}) }
 
 // write buffers output, so that many small writes at the same instant are sent as one message.
 func (s *stream) write(stderr bool, text string) {
@@ -140,17 +140,17 @@ func (s *stream) write(stderr bool, text string) {
 	if len(s.unsent.Data) == 0 {
 		s.scope.After(0, "output", s.flush)
 	}
-	s.unsent = Output{stderr, append(s.unsent.Data, text...)}
+	s.unsent = StreamOutput{stderr, append(s.unsent.Data, text...)}
 }
 
 // streamWriter is the io.Writer for a command's stdout or stderr.
-type output struct {
+type streamWriter struct {
 	stream *stream
 	stderr bool
 }
 
 // Write implements io.Writer. It returns program.ErrPipe once the stream has ended.
-func (o output) Write(b []byte) (int, error) {
+func (o streamWriter) Write(b []byte) (int, error) {
 	if !o.stream.scope.Alive() {
 		return 0, program.ErrPipe
 	}
@@ -159,85 +159,85 @@ func (o output) Write(b []byte) (int, error) {
 }
 
 // terminalWriter is a streamWriter that acts as a terminal.
-type screen struct{ output }
+type terminalWriter struct{ streamWriter }
 
 // Terminal marks the writer as a terminal for programs that check for one.
-func (screen) Terminal() {}
+func (terminalWriter) Terminal() {}
 
 // forwardInput copies the client's input to a pipe. If closes is set, the pipe is closed when the input ends.
-func (s *stream) listen(pipe *program.Pipe, closes bool) {
-	pipe.OnWait = s.idle
+func (s *stream) forwardInput(pipe *program.Pipe, closes bool) {
+	pipe.OnWait = s.sendIdle
 	s.call.OnMessage(func(message any) {
-		input, _ := message.(Input)
-		s.inputs++
+		input, _ := message.(StreamInput)
+		s.inputCount++
 		_, _ = pipe.Write(input.Data) // the command may not be reading its stdin
 		if input.End && closes {
-			pipe.End()
+			pipe.CloseWrite()
 		}
 	})
 }
 
 // sendLog sends the requested part of a log and, if the client follows it, all lines that are added later.
-func (s *stream) log(p *sim.Proc, run *containerd.Container, now time.Time) {
+func (s *stream) sendLog(p *sim.Proc, run *containerd.Container, now time.Time) {
 	left, err := strconv.Atoi(s.options.Get("limitBytes"))
 	limited := err == nil
 	for first := true; ; first = false {
-		text, seen := logText(run, s.options, now), len(run.Logged())
+		text, seen := logText(run, s.options, now), len(run.LogLines())
 		s.write(false, text)
 		left -= len(text)
-		if !s.is("follow") || run.State != containerd.Running || limited && left <= 0 {
+		if !s.boolOption("follow") || run.State != containerd.Running || limited && left <= 0 {
 			return
 		}
-		if first && !s.is("attached") {
-			s.idle()
+		if first && !s.boolOption("attached") {
+			s.sendIdle()
 		}
 		s.options.Del("tailLines")
 		if limited {
 			s.options.Set("limitBytes", strconv.Itoa(left))
 		}
 		s.options.Set("seen", strconv.Itoa(seen))
-		run.Await(p, seen, time.Hour)
+		run.WaitForLog(p, seen, time.Hour)
 	}
 }
 
 // attach connects the client to a container's main process until that process exits.
 func (s *stream) attach(p *sim.Proc, run *containerd.Container) {
-	if input := run.Input(); input != nil && s.is("stdin") {
-		s.listen(input, run.StdinOnce)
-		input.OnWait = func() { s.scope.After(0, "idle", s.idle) } // send StreamIdle only after the pending log output
+	if input := run.Input(); input != nil && s.boolOption("stdin") {
+		s.forwardInput(input, run.StdinOnce)
+		input.OnWait = func() { s.scope.After(0, "idle", s.sendIdle) } // send StreamIdle only after the pending log output
 		s.scope.OnKill(func() {
 			input.OnWait = nil
 			if run.StdinOnce {
-				input.End()
+				input.CloseWrite()
 			}
 		})
 		_, _ = input.Write(nil) // makes a reader that is already blocked call OnWait again
 	}
 	s.tty, s.options = run.TTY, url.Values{"follow": {"true"}, "attached": {"true"}, "tailLines": {"0"}}
-	s.log(p, run, time.Time{})
-	s.send(Exit{})
+	s.sendLog(p, run, time.Time{})
+	s.send(StreamExit{})
 }
 
 // exec runs a command in a container. The command is killed if the client disconnects.
 func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 	command := s.options["command"]
 	if len(command) == 0 {
-		s.send(Exit{Error: "Internal error occurred: error executing command in container: missing required cmd"})
+		s.send(StreamExit{Error: "Internal error occurred: error executing command in container: missing required cmd"})
 		return
 	}
-	if err := run.NotFound(command[0]); err != nil {
-		s.send(Exit{Error: cannotExec + err.Error()})
+	if err := run.CheckExecutable(command[0]); err != nil {
+		s.send(StreamExit{Error: execFailedPrefix + err.Error()})
 		return
 	}
-	streams := program.Streams{Stdin: &program.Pipe{}, Stdout: output{s, false}, Stderr: output{s, true}}
-	s.tty = s.is("tty")
+	streams := program.Streams{Stdin: &program.Pipe{}, Stdout: streamWriter{s, false}, Stderr: streamWriter{s, true}}
+	s.tty = s.boolOption("tty")
 	if s.tty {
-		terminal := screen{output{stream: s}}
+		terminal := terminalWriter{streamWriter{stream: s}}
 		streams = program.Streams{Stdin: program.NewTTY(terminal), Stdout: terminal, Stderr: terminal}
 	}
-	s.listen(streams.Stdin, true)
-	if !s.is("stdin") {
-		streams.Stdin.End()
+	s.forwardInput(streams.Stdin, true)
+	if !s.boolOption("stdin") {
+		streams.Stdin.CloseWrite()
 	}
 	process, done := run.Spawn(command, streams), sim.NewFuture[int]()
 	if s.tty {
@@ -246,15 +246,15 @@ func (s *stream) exec(p *sim.Proc, run *containerd.Container) {
 	s.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
 	process.Wait(s.scope, func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
 	status, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
-	s.send(Exit{Status: status})
+	s.send(StreamExit{Status: status})
 }
 
 // forward serves ForwardRequests until the client disconnects.
-func (s *stream) forward(p *sim.Proc, kl *Kubelet, of []string, id string) {
+func (s *stream) forward(p *sim.Proc, kl *Kubelet, target []string, id string) {
 	s.call.OnMessage(func(message any) {
-		asked, _ := message.(Forward)
-		answer := func(page *containerd.Page, err error) { s.send(Forwarded{asked.Connection, page, err}) }
-		switch sandbox, err := kl.findSandbox(of, id); {
+		asked, _ := message.(ForwardRequest)
+		answer := func(page *containerd.Page, err error) { s.send(ForwardResponse{asked.Connection, page, err}) }
+		switch sandbox, err := kl.findSandbox(target, id); {
 		case err != nil:
 			answer(nil, err)
 		case asked.Path == "":
@@ -275,7 +275,7 @@ func (kl *Kubelet) tryPort(sandbox *containerd.Sandbox, port int, done func(erro
 		}
 		conn.Close()
 		if run := kl.runtime.Find(sandbox.Namespace, sandbox.Name, ""); run != nil {
-			if server := run.ServerAt(port); server != nil && !server.Speaks("http") {
+			if server := run.ServerAt(port); server != nil && !server.SupportsProtocol("http") {
 				err = fmt.Errorf("ksim does not run %s: port %d accepts connections, but its protocol is not modelled",
 					server.Image, port)
 			}

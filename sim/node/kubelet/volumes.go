@@ -48,7 +48,7 @@ func volumeDir(pod *corev1.Pod, v *corev1.Volume) string {
 }
 
 // recordClaimDir records the host directory of a claim's volume.
-func (kl *Kubelet) noteClaim(claim api.Key, volume *corev1.PersistentVolume) {
+func (kl *Kubelet) recordClaimDir(claim api.Key, volume *corev1.PersistentVolume) {
 	if kl.claimDirs == nil {
 		kl.claimDirs = map[api.Key]string{}
 	}
@@ -70,7 +70,7 @@ func (kl *Kubelet) mountDisk(volume *corev1.PersistentVolume) string {
 }
 
 // isAPIVolume reports whether the kubelet writes a volume's files from API objects.
-func fromAPI(v *corev1.Volume) bool {
+func isAPIVolume(v *corev1.Volume) bool {
 	return v.ConfigMap != nil || v.Secret != nil || v.DownwardAPI != nil || v.Projected != nil
 }
 
@@ -91,7 +91,7 @@ func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []h
 			switch {
 			case host == "":
 				continue
-			case at.SubPath != "" && fromAPI(v):
+			case at.SubPath != "" && isAPIVolume(v):
 				host = fmt.Sprintf("%s/volume-subpaths/%s/%s/%d", podDir(pod), v.Name, spec.Name, i)
 				_ = kl.writeVolume(pod, v, at.SubPath, host) // on a full disk, the file is simply missing
 			case at.SubPath != "" || v.HostPath != nil:
@@ -105,8 +105,8 @@ func (kl *Kubelet) mountsOf(pod *corev1.Pod, spec *corev1.Container) (mounts []h
 
 // volumeFile is a file that the kubelet writes into a volume.
 type volumeFile struct {
-	text string
-	runs bool
+	text       string
+	executable bool
 }
 
 // volumeFiles maps the relative paths in a volume to their files.
@@ -136,30 +136,30 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 	addFields := func(items []corev1.DownwardAPIVolumeFile, mode *int32) {
 		for _, item := range items {
 			if item.FieldRef != nil {
-				text, _ := fieldOf(pod, item.FieldRef.FieldPath)
+				text, _ := podFieldValue(pod, item.FieldRef.FieldPath)
 				files.add(item.Path, text, item.Mode, mode)
 			} else if item.ResourceFieldRef != nil {
-				files.add(item.Path, kl.resourceOf(pod, "", item.ResourceFieldRef), item.Mode, mode)
+				files.add(item.Path, kl.resourceFieldValue(pod, "", item.ResourceFieldRef), item.Mode, mode)
 			}
 		}
 	}
 	switch {
 	case v.ConfigMap != nil:
-		files.addKeys(kl.data(sourceKey{false, pod.Namespace, v.ConfigMap.Name}), v.ConfigMap.Items, v.ConfigMap.DefaultMode)
+		files.addKeys(kl.sourceData(sourceKey{false, pod.Namespace, v.ConfigMap.Name}), v.ConfigMap.Items, v.ConfigMap.DefaultMode)
 	case v.Secret != nil:
-		files.addKeys(kl.data(sourceKey{true, pod.Namespace, v.Secret.SecretName}), v.Secret.Items, v.Secret.DefaultMode)
+		files.addKeys(kl.sourceData(sourceKey{true, pod.Namespace, v.Secret.SecretName}), v.Secret.Items, v.Secret.DefaultMode)
 	case v.DownwardAPI != nil:
 		addFields(v.DownwardAPI.Items, v.DownwardAPI.DefaultMode)
 	case v.Projected != nil:
 		for _, s := range v.Projected.Sources {
 			switch mode := v.Projected.DefaultMode; {
-			case s.ConfigMap != nil && s.ConfigMap.Name == rootCA:
+			case s.ConfigMap != nil && s.ConfigMap.Name == rootCAConfigMap:
 				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt") // if the CA certificate is missing, the file is empty
 				files.addKeys(map[string]string{"ca.crt": string(text)}, s.ConfigMap.Items, mode)
 			case s.ConfigMap != nil:
-				files.addKeys(kl.data(sourceKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
+				files.addKeys(kl.sourceData(sourceKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
 			case s.Secret != nil:
-				files.addKeys(kl.data(sourceKey{true, pod.Namespace, s.Secret.Name}), s.Secret.Items, mode)
+				files.addKeys(kl.sourceData(sourceKey{true, pod.Namespace, s.Secret.Name}), s.Secret.Items, mode)
 			case s.DownwardAPI != nil:
 				addFields(s.DownwardAPI.Items, mode)
 			case s.ServiceAccountToken != nil:
@@ -194,7 +194,7 @@ func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir s
 		if err := disk.WriteFile(at, []byte(files[name].text)); err != nil {
 			return err
 		}
-		disk.SetExecutable(at, files[name].runs)
+		disk.SetExecutable(at, files[name].executable)
 	}
 	for _, at := range stale {
 		disk.Remove(at)
@@ -204,7 +204,7 @@ func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir s
 
 // writeConfigMapVolumes writes a pod's ConfigMap volumes, which simulated components read. Other volumes are written
 // when a container first needs them. It fails if the disk is full.
-func (kl *Kubelet) writeFiles(pod *corev1.Pod) (volume string, err error) {
+func (kl *Kubelet) writeConfigMapVolumes(pod *corev1.Pod) (volume string, err error) {
 	for i := range pod.Spec.Volumes {
 		if v := &pod.Spec.Volumes[i]; v.ConfigMap != nil {
 			if err := kl.writeVolume(pod, v, "", volumeDir(pod, v)); err != nil {
@@ -218,7 +218,7 @@ func (kl *Kubelet) writeFiles(pod *corev1.Pod) (volume string, err error) {
 // writeVolumes writes all of a pod's volumes that are built from API objects.
 func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 	for i := range pod.Spec.Volumes {
-		if v := &pod.Spec.Volumes[i]; fromAPI(v) {
+		if v := &pod.Spec.Volumes[i]; isAPIVolume(v) {
 			_ = kl.writeVolume(pod, v, "", volumeDir(pod, v)) // on a full disk, the files keep their old content
 		}
 	}
@@ -226,26 +226,26 @@ func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 
 // writeContainerFiles writes the files that the kubelet provides to a container, when a command or server in it first
 // needs them. From then on, each pod sync refreshes the pod's volumes.
-func (kl *Kubelet) furnish(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPath func(string) string) {
+func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPath func(string) string) {
 	for _, file := range [...][2]string{{"/etc/hostname", kl.hostname(pod) + "\n"},
-		{"/etc/hosts", kl.hosts(pod, sandbox.IP)}, {"/etc/resolv.conf", kl.resolvConf(pod)}} {
+		{"/etc/hosts", kl.hostsFile(pod, sandbox.IP)}, {"/etc/resolv.conf", kl.resolvConf(pod)}} {
 		if at := hostPath(file[0]); !kl.machine.Disk().Exists(at) { // do not overwrite a file that a volume provides
 			_ = kl.machine.Disk().WriteFile(at, []byte(file[1])) // on a full disk, the file is simply missing
 		}
 	}
 	if w := kl.workers.get(pod.UID); w != nil && kl.scope.Alive() {
-		if pod = w.pod; hasOwnFiles(pod) {
-			w.follows = true
-			w.rouse()
+		if pod = w.pod; hasCustomAPIVolumes(pod) {
+			w.refreshesVolumes = true
+			w.wake()
 		}
 	}
 	kl.writeVolumes(pod)
 }
 
 // hasCustomAPIVolumes reports whether a pod has an API volume other than its ServiceAccount token volume.
-func hasOwnFiles(pod *corev1.Pod) bool {
+func hasCustomAPIVolumes(pod *corev1.Pod) bool {
 	for i := range pod.Spec.Volumes {
-		if v := &pod.Spec.Volumes[i]; fromAPI(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
+		if v := &pod.Spec.Volumes[i]; isAPIVolume(v) && !strings.HasPrefix(v.Name, "kube-api-access-") {
 			return true
 		}
 	}
@@ -254,9 +254,9 @@ func hasOwnFiles(pod *corev1.Pod) bool {
 
 // needsVolumeRefresh reports whether pod syncs must keep the pod's volumes up to date. To save requests, add-ons and
 // unknown images are skipped until a command runs in them.
-func followsFiles(pod *corev1.Pod, status containerd.PodStatus) bool {
-	return hasOwnFiles(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
-		return c.Unpacked() || c.Known() && pod.Namespace != metav1.NamespaceSystem
+func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
+	return hasCustomAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
+		return c.Unpacked() || c.ContentsKnown() && pod.Namespace != metav1.NamespaceSystem
 	})
 }
 
@@ -270,7 +270,7 @@ func (kl *Kubelet) refreshFiles(pod *corev1.Pod) {
 			}
 		}
 		for i := range pod.Spec.Volumes {
-			_ = kl.missingObject(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
+			_ = kl.checkVolumeObjects(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
 		if w := kl.workers.get(pod.UID); w != nil && w.mounted {
 			kl.writeVolumes(pod)

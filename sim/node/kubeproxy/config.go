@@ -15,7 +15,7 @@ import (
 // its ServiceAccount. Leaves out: all other fields, and reloading the file at run time.
 
 // serviceAccountUser is the user that the pods of kubeadm's kube-proxy DaemonSet authenticate as.
-const serviceAccount = "system:serviceaccount:kube-system:kube-proxy"
+const serviceAccountUser = "system:serviceaccount:kube-system:kube-proxy"
 
 // settings holds the effective values from the flags and the configuration file.
 type settings struct {
@@ -36,7 +36,7 @@ type configuration struct {
 
 // readFile loads the settings from a configuration file, which overrides the flags. It fails if the file is missing or
 // has the wrong kind.
-func (s *settings) read(p *hardware.Process, path string) error {
+func (s *settings) readFile(p *hardware.Process, path string) error {
 	text, err := p.Machine().Disk().ReadFile(p.HostPath(path))
 	if err != nil {
 		return fmt.Errorf("open %s: %w", path, err)

@@ -16,7 +16,7 @@ import (
 const (
 	// syncDuration is how long writing the rules takes. An estimate for iptables-restore with the few rules of a small
 	// cluster; not measured.
-	syncTime = 40 * time.Millisecond
+	syncDuration = 40 * time.Millisecond
 	// 10256: the default of --healthz-port.
 	healthPort = 10256
 	// staleAfter is how long an update may be pending before /healthz fails: twice the sync period of 30s
@@ -31,19 +31,19 @@ type Options struct {
 }
 
 type proxy struct {
-	options   Options
-	scope     *sim.Scope
-	minSync   time.Duration // the minimum time from the end of one sync to the start of the next
-	services  *controlplane.Informer[*corev1.Service]
-	slices    *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
-	byService *controlplane.Index[*discoveryv1.EndpointSlice]
-	endpoints *controlplane.Informer[*corev1.Endpoints]
-	pending   sim.Timer
-	asked     sim.Time // when the pending sync was requested
-	written   sim.Time // when the last sync finished
-	paidTo    sim.Time // when the burst token bucket will be full again, in releases that have one
-	ever      bool     // this process has written the rules at least once
-	known     knownRules
+	options         Options
+	scope           *sim.Scope
+	minSync         time.Duration // the minimum time from the end of one sync to the start of the next
+	services        *controlplane.Informer[*corev1.Service]
+	slices          *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
+	byService       *controlplane.Index[*discoveryv1.EndpointSlice]
+	endpoints       *controlplane.Informer[*corev1.Endpoints]
+	syncTimer       sim.Timer
+	syncRequestedAt sim.Time // when the pending sync was requested
+	lastSyncEnd     sim.Time // when the last sync finished
+	bucketFullAt    sim.Time // when the burst token bucket will be full again, in releases that have one
+	hasWritten      bool     // this process has written the rules at least once
+	ruleCache       ruleCache
 }
 
 // Main runs kube-proxy. argv excludes the program name. The process exits with status 1 if its flags are invalid, its
@@ -51,18 +51,18 @@ type proxy struct {
 func Main(p *hardware.Process, argv []string, options Options) {
 	// All machines share one flag set, because declaring the flags costs more than parsing them.
 	f := p.Kernel().Memo(flagMemo{}, func() any { return FlagSet() }).(*controlplane.Flags)
-	_ = f.Lookup("kubeconfig").Value.Set("")   // setting a string flag cannot fail
-	_ = f.Lookup("config").Value.Set("")       // setting a string flag cannot fail
-	_ = f.Lookup(minSyncFlag).Value.Set(unset) // cannot fail: the value is a valid duration
+	_ = f.Lookup("kubeconfig").Value.Set("")           // setting a string flag cannot fail
+	_ = f.Lookup("config").Value.Set("")               // setting a string flag cannot fail
+	_ = f.Lookup(minSyncFlag).Value.Set(unsetDuration) // cannot fail: the value is a valid duration
 	if !f.ParseOrExit(p, argv) {
 		return
 	}
 	settings := settings{kubeconfig: f.Lookup("kubeconfig").Value.String(), minSync: options.Release.ProxyMinSyncPeriod}
-	if given := f.Lookup(minSyncFlag).Value.String(); given != unset {
+	if given := f.Lookup(minSyncFlag).Value.String(); given != unsetDuration {
 		settings.minSync, _ = time.ParseDuration(given) // cannot fail: the text was formatted from a duration
 	}
 	if path := f.Lookup("config").Value.String(); path != "" {
-		if err := settings.read(p, path); err != nil {
+		if err := settings.readFile(p, path); err != nil {
 			p.Exit(1, "failed complete: "+err.Error())
 			return
 		}
@@ -74,10 +74,10 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	}
 	config.UserAgent = "kube-proxy/" + options.Release.Version()
 	if config.TokenFile != "" {
-		config.User = serviceAccount
+		config.User = serviceAccountUser
 	}
 	x := &proxy{options: options, scope: p.Scope(),
-		minSync: settings.minSync, known: p.Kernel().Memo(ruleMemo{}, func() any { return knownRules{} }).(knownRules)}
+		minSync: settings.minSync, ruleCache: p.Kernel().Memo(ruleMemo{}, func() any { return ruleCache{} }).(ruleCache)}
 	health := controlplane.ListenHealth(p, healthPort, x.health)
 	if !p.Alive() {
 		return
@@ -105,8 +105,8 @@ type (
 )
 
 const (
-	minSyncFlag = "iptables-min-sync-period"
-	unset       = "-1ns" // sentinel value for the minimum sync period flag: use the release's default
+	minSyncFlag   = "iptables-min-sync-period"
+	unsetDuration = "-1ns" // sentinel value for the minimum sync period flag: use the release's default
 )
 
 // FlagSet declares kube-proxy's flags (cmd/kube-proxy/app/options.go, v1.36).
@@ -127,11 +127,11 @@ func FlagSet() *controlplane.Flags {
 // watch starts an informer that requests a sync on every change.
 func watch[T api.Object](x *proxy, informer *controlplane.Informer[T]) {
 	informer.Handle(controlplane.Handler[T]{
-		OnAdd:    func(T) { x.ask() },
-		OnUpdate: func(_, _ T) { x.ask() },
-		OnDelete: func(T, bool) { x.ask() },
+		OnAdd:    func(T) { x.requestSync() },
+		OnUpdate: func(_, _ T) { x.requestSync() },
+		OnDelete: func(T, bool) { x.requestSync() },
 	})
-	informer.OnSync(x.ask)
+	informer.OnSync(x.requestSync)
 	informer.Start()
 }
 
@@ -141,41 +141,41 @@ func (x *proxy) synced() bool {
 }
 
 // requestSync schedules a sync of the rules as soon as the rate limit allows.
-func (x *proxy) ask() {
+func (x *proxy) requestSync() {
 	if !x.synced() {
 		return
 	}
 	now := x.scope.Now()
-	if !x.pending.Pending() {
-		x.asked = now
-	} else if !x.options.Release.ProxySyncBurst || x.mayWrite() > now || !x.pending.Stop() {
+	if !x.syncTimer.Pending() {
+		x.syncRequestedAt = now
+	} else if !x.options.Release.ProxySyncBurst || x.nextSyncAllowed() > now || !x.syncTimer.Stop() {
 		return
 	}
-	x.pending = x.scope.After(max(0, x.mayWrite().Sub(now)), "syncProxyRules", x.write)
+	x.syncTimer = x.scope.After(max(0, x.nextSyncAllowed().Sub(now)), "syncProxyRules", x.syncProxyRules)
 }
 
 // nextSyncAllowed returns when the next sync may start, which is minSync after the end of the previous one. Up to v1.33
 // it may start immediately if a token is left in a bucket of two, which regains one token per minSync
 // (pkg/util/async/bounded_frequency_runner.go).
-func (x *proxy) mayWrite() sim.Time {
+func (x *proxy) nextSyncAllowed() sim.Time {
 	switch {
-	case !x.ever:
+	case !x.hasWritten:
 		return 0
-	case x.options.Release.ProxySyncBurst && x.paidTo <= x.scope.Now().Add(x.minSync):
-		return x.written
+	case x.options.Release.ProxySyncBurst && x.bucketFullAt <= x.scope.Now().Add(x.minSync):
+		return x.lastSyncEnd
 	}
-	return x.written.Add(x.minSync)
+	return x.lastSyncEnd.Add(x.minSync)
 }
 
 func (x *proxy) health() error {
-	if x.pending.Pending() && x.scope.Now().Sub(x.asked) > staleAfter {
+	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > staleAfter {
 		return errors.New("the rules are not up to date")
 	}
 	return nil
 }
 
 // syncProxyRules rebuilds the kernel's rules from the informer caches, like the upstream method of the same name.
-func (x *proxy) write() {
+func (x *proxy) syncProxyRules() {
 	rules := map[string]Rule{}
 	for _, service := range x.services.List() {
 		if service.Spec.ClusterIP == "" || service.Spec.ClusterIP == corev1.ClusterIPNone {
@@ -190,13 +190,13 @@ func (x *proxy) write() {
 			rules[rule.ClusterIP] = rule
 		}
 	}
-	x.options.Table.write(rules, x.begin())
+	x.options.Table.write(rules, x.beginSync())
 }
 
 // beginSync records that a sync starts now, and returns when it will finish.
-func (x *proxy) begin() sim.Time {
+func (x *proxy) beginSync() sim.Time {
 	now := x.scope.Now()
-	x.paidTo = max(x.paidTo, now).Add(x.minSync)
-	x.written, x.ever = now.Add(syncTime), true
-	return x.written
+	x.bucketFullAt = max(x.bucketFullAt, now).Add(x.minSync)
+	x.lastSyncEnd, x.hasWritten = now.Add(syncDuration), true
+	return x.lastSyncEnd
 }

@@ -22,7 +22,7 @@ func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	t.Cleanup(k.Close)
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "n1"})
 	release := api.ReleaseOf(minor)
-	x := &proxy{options: Options{Table: NewTable(m), Release: release}, known: knownRules{},
+	x := &proxy{options: Options{Table: NewTable(m), Release: release}, ruleCache: ruleCache{},
 		minSync: release.ProxyMinSyncPeriod}
 	m.PowerOn()
 	x.scope = m.Scope()
@@ -38,9 +38,9 @@ func TestRulesAreWrittenAtMostOnceASecond(t *testing.T) {
 		for at := began; at < began.Add(3500*time.Millisecond); at = at.Add(10 * time.Millisecond) {
 			require.NoError(t, m.Datacenter().Kernel().RunUntil(at))
 			asked := at.Sub(began)%(100*time.Millisecond) == 0 || len(times) > 0
-			if asked && x.mayWrite() <= at {
+			if asked && x.nextSyncAllowed() <= at {
 				times = append(times, at.Sub(began))
-				x.begin()
+				x.beginSync()
 			}
 		}
 		return times
@@ -56,7 +56,7 @@ func TestRulesAreWrittenAtMostOnceASecond(t *testing.T) {
 	assert.Equal(t, ms(0, 40, 80, 120, 160), writes(18)[:5], "no least time between writes before v1.19")
 }
 
-func service(change func(*corev1.ServiceSpec)) *corev1.Service {
+func newService(change func(*corev1.ServiceSpec)) *corev1.Service {
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", ResourceVersion: "5"},
 		Spec: corev1.ServiceSpec{ClusterIP: "10.96.0.9", Ports: []corev1.ServicePort{{Port: 80}}}}
 	if change != nil {
@@ -65,12 +65,12 @@ func service(change func(*corev1.ServiceSpec)) *corev1.Service {
 	return s
 }
 
-type end struct {
+type testEndpoint struct {
 	node                        string
 	ready, serving, terminating bool
 }
 
-func sliceOf(ends ...end) []*discoveryv1.EndpointSlice {
+func sliceOf(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
 	name, port := "", int32(8080)
 	s := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "7"},
 		Ports: []discoveryv1.EndpointPort{{Name: &name, Port: &port}}}
@@ -85,7 +85,7 @@ func sliceOf(ends ...end) []*discoveryv1.EndpointSlice {
 
 // sampleConnections installs a Service's rule on a machine and opens 3000 connections. It returns the count per
 // endpoint and the last verdict.
-func try(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
+func sampleConnections(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
 	hardware.Verdict) {
 	x, m := newProxy(t, minor)
 	rule := x.rule(s, &s.Spec.Ports[0], slices)
@@ -101,9 +101,9 @@ func try(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.Endpo
 	return met, last
 }
 
-func TestEachConnectionGoesToAnEndpointByChance(t *testing.T) {
-	met, verdict := try(t, 36, service(nil), sliceOf(end{"n1", true, true, false}, end{"n2", true, true, false},
-		end{"n3", true, true, false}, end{"n3", false, false, false}))
+func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
+	met, verdict := sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
+		testEndpoint{"n3", true, true, false}, testEndpoint{"n3", false, false, false}))
 	require.Equal(t, hardware.Translated, verdict)
 	require.Len(t, met, 3)
 	for to, n := range met {
@@ -112,40 +112,40 @@ func TestEachConnectionGoesToAnEndpointByChance(t *testing.T) {
 }
 
 func TestServiceWithoutEndpointsRejects(t *testing.T) {
-	_, verdict := try(t, 36, service(nil), sliceOf(end{"n1", false, false, false}))
+	_, verdict := sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", false, false, false}))
 	assert.Equal(t, hardware.Rejected, verdict)
 }
 
-func TestWhatTerminatesAndServesIsTheLastResort(t *testing.T) {
-	ends := sliceOf(end{"n1", false, true, true}, end{"n2", false, false, true})
-	met, _ := try(t, 26, service(nil), ends)
+func TestTerminatingEndpointsAreUsedAsLastResort(t *testing.T) {
+	ends := sliceOf(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", false, false, true})
+	met, _ := sampleConnections(t, 26, newService(nil), ends)
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
-	_, verdict := try(t, 25, service(nil), ends)
+	_, verdict := sampleConnections(t, 25, newService(nil), ends)
 	assert.Equal(t, hardware.Rejected, verdict, "ProxyTerminatingEndpoints is on from v1.26")
-	met, _ = try(t, 36, service(nil), sliceOf(end{"n1", false, true, true}, end{"n2", true, true, false}))
+	met, _ = sampleConnections(t, 36, newService(nil), sliceOf(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.3:8080": 3000}, met)
 }
 
-func TestLocalPolicyKeepsToTheNodeAndDropsWithout(t *testing.T) {
+func TestLocalPolicyUsesOnlyLocalEndpointsOrDrops(t *testing.T) {
 	local := corev1.ServiceInternalTrafficPolicyLocal
-	s := service(func(s *corev1.ServiceSpec) { s.InternalTrafficPolicy = &local })
-	met, _ := try(t, 36, s, sliceOf(end{"n1", true, true, false}, end{"n2", true, true, false}))
+	s := newService(func(s *corev1.ServiceSpec) { s.InternalTrafficPolicy = &local })
+	met, _ := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
-	_, verdict := try(t, 36, s, sliceOf(end{"n2", true, true, false}))
+	_, verdict := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, hardware.Dropped, verdict)
-	_, verdict = try(t, 36, s, sliceOf(end{"n2", false, false, false}))
+	_, verdict = sampleConnections(t, 36, s, sliceOf(testEndpoint{"n2", false, false, false}))
 	assert.Equal(t, hardware.Rejected, verdict, "without any endpoint it is as every other Service")
 }
 
-func TestAffinityKeepsAClientAtItsEndpointUntilItPauses(t *testing.T) {
-	s := service(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP })
-	met, _ := try(t, 36, s, sliceOf(end{"n1", true, true, false}, end{"n2", true, true, false}))
+func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
+	s := newService(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP })
+	met, _ := sampleConnections(t, 36, s, sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	assert.Len(t, met, 1, "3 h are the default")
 	seconds := int32(2)
 	s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{
 		ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}
 	x, m := newProxy(t, 36)
-	rule := x.rule(s, &s.Spec.Ports[0], sliceOf(end{"n1", true, true, false}, end{"n2", true, true, false}))
+	rule := x.rule(s, &s.Spec.Ports[0], sliceOf(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	x.options.Table.write(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
 	changes := 0
 	was, _ := x.options.Table.Translate("10.96.0.9", 80)
@@ -160,12 +160,12 @@ func TestAffinityKeepsAClientAtItsEndpointUntilItPauses(t *testing.T) {
 	assert.InDelta(t, 50, changes, 20, "after each pause it is drawn anew")
 }
 
-func TestRulesCountOnceTheyAreWritten(t *testing.T) {
+func TestRulesTakeEffectWhenWriteFinishes(t *testing.T) {
 	x, m := newProxy(t, 36)
-	x.options.Table.write(map[string]Rule{"10.96.0.9:80": {}}, x.scope.Now().Add(syncTime))
+	x.options.Table.write(map[string]Rule{"10.96.0.9:80": {}}, x.scope.Now().Add(syncDuration))
 	_, there := x.options.Table.Lookup("10.96.0.9:80")
 	assert.False(t, there)
-	require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(syncTime)))
+	require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(syncDuration)))
 	_, there = x.options.Table.Lookup("10.96.0.9:80")
 	assert.True(t, there)
 }

@@ -19,31 +19,31 @@ import (
 
 // Rule describes how traffic to one port of a Service is routed.
 type Rule struct {
-	Name      string        // the Service port's name, such as default/web:http
-	ClusterIP string        // the cluster IP and port, such as 10.96.0.1:443, with a prefix for protocols other than TCP, as in UDP/10.96.0.10:53
-	Endpoints []string      // the endpoints as address:port, sorted
-	Revision  int64         // the highest resourceVersion among the objects that the rule was built from
-	Affinity  time.Duration // how long a client sticks to an endpoint after its last connection; 0 disables session affinity
-	Local     []Local       // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
+	Name          string          // the Service port's name, such as default/web:http
+	ClusterIP     string          // the cluster IP and port, such as 10.96.0.1:443, with a prefix for protocols other than TCP, as in UDP/10.96.0.10:53
+	Endpoints     []string        // the endpoints as address:port, sorted
+	Revision      int64           // the highest resourceVersion among the objects that the rule was built from
+	Affinity      time.Duration   // how long a client sticks to an endpoint after its last connection; 0 disables session affinity
+	InternalLocal []LocalEndpoint // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
 	// NodePort is the port on which every node accepts connections for this Service port, or 0. ExternalLocal lists the
 	// endpoints with their nodes if externalTrafficPolicy is Local, and is nil if it is Cluster.
-	NodePort int
-	Outside  []Local
+	NodePort      int
+	ExternalLocal []LocalEndpoint
 }
 
 // LocalEndpoint is an endpoint together with its node, for a Service whose traffic policy is Local.
-type Local struct {
+type LocalEndpoint struct {
 	Endpoint, Node string
-	leaving        bool // the endpoint is terminating but still serving
+	terminating    bool // the endpoint is terminating but still serving
 }
 
 // endpointsOnNode returns the ready endpoints on a node or, if there are none, its terminating ones.
-func onNode(list []Local, node string) []string {
+func endpointsOnNode(list []LocalEndpoint, node string) []string {
 	var ready, leaving []string
 	for _, l := range list {
 		switch {
 		case l.Node != node:
-		case l.leaving:
+		case l.terminating:
 			leaving = append(leaving, l.Endpoint)
 		default:
 			ready = append(ready, l.Endpoint)
@@ -57,12 +57,12 @@ func onNode(list []Local, node string) []string {
 
 // ruleCache holds the rules that a simulation's proxies have built, by Service port. Hundreds of proxies build the same
 // rules from the same objects, and rules are immutable, so they can be shared.
-type knownRules map[portName]*madeRule
+type ruleCache map[servicePortName]*cachedRule
 
-type portName struct{ namespace, service, port string }
+type servicePortName struct{ namespace, service, port string }
 
 // cachedRule is a rule together with the objects that it was built from.
-type madeRule struct {
+type cachedRule struct {
 	service *corev1.Service
 	slices  []*discoveryv1.EndpointSlice
 	rule    Rule
@@ -71,8 +71,8 @@ type madeRule struct {
 // rule returns the rule for one port of a Service.
 func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	endpoints []*discoveryv1.EndpointSlice) Rule {
-	name := portName{service.Namespace, service.Name, port.Name}
-	if made := x.known[name]; made != nil && made.service == service && x.endpoints == nil &&
+	name := servicePortName{service.Namespace, service.Name, port.Name}
+	if made := x.ruleCache[name]; made != nil && made.service == service && x.endpoints == nil &&
 		slices.Equal(made.slices, endpoints) {
 		return made.rule
 	}
@@ -90,7 +90,7 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 		}
 	}
 	if x.endpoints != nil {
-		x.addOldBackends(&rule, service, port.Name)
+		x.addLegacyBackends(&rule, service, port.Name)
 		return rule
 	}
 	policy := service.Spec.InternalTrafficPolicy
@@ -98,20 +98,20 @@ func (x *proxy) rule(service *corev1.Service, port *corev1.ServicePort,
 	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 	local := x.addBackends(&rule, endpoints, port.Name, inside || outside)
 	if inside {
-		rule.Local = local
+		rule.InternalLocal = local
 	}
 	if outside {
-		rule.Outside = local
+		rule.ExternalLocal = local
 	}
-	x.known[name] = &madeRule{service, endpoints, rule}
+	x.ruleCache[name] = &cachedRule{service, endpoints, rule}
 	return rule
 }
 
 // addBackends adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
 // serve. If wantLocal is set, it also returns the endpoints with their nodes.
-func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []Local {
+func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []LocalEndpoint {
 	var leaving []string
-	local := []Local{}
+	local := []LocalEndpoint{}
 	for _, slice := range endpoints {
 		rule.Revision = max(rule.Revision, api.Revision(slice))
 		number, ok := portOf(slice.Ports, port)
@@ -136,7 +136,7 @@ func (x *proxy) addBackends(rule *Rule, endpoints []*discoveryv1.EndpointSlice, 
 				continue
 			}
 			if wantLocal && e.NodeName != nil {
-				local = append(local, Local{address, *e.NodeName, !ready})
+				local = append(local, LocalEndpoint{address, *e.NodeName, !ready})
 			}
 		}
 	}
@@ -158,7 +158,7 @@ func portOf(ports []discoveryv1.EndpointPort, name string) (number int32, ok boo
 }
 
 // addLegacyBackends adds endpoints from the Endpoints object, as releases before EndpointSlices do.
-func (x *proxy) addOldBackends(rule *Rule, service *corev1.Service, port string) {
+func (x *proxy) addLegacyBackends(rule *Rule, service *corev1.Service, port string) {
 	endpoints, ok := x.endpoints.Named(service.Namespace, service.Name)
 	if !ok {
 		return

@@ -15,7 +15,7 @@ import (
 
 // Save renders one of the kernel's tables, filter or nat, in the format of iptables-save.
 func (t *Table) Save(table string) string {
-	t.look()
+	t.commitPending()
 	chains, hooks := []string{"KUBE-SERVICES"}, []string{"FORWARD", "OUTPUT"}
 	builtIn := []string{"INPUT", "FORWARD", "OUTPUT"}
 	if table == "nat" {
@@ -28,7 +28,7 @@ func (t *Table) Save(table string) string {
 		rules[chain] = append(rules[chain], fmt.Sprintf(format, args...))
 	}
 	for _, address := range slices.Sorted(maps.Keys(t.rules)) {
-		t.describe(t.rules[address], table == "nat", add)
+		t.renderRule(t.rules[address], table == "nat", add)
 	}
 	if table == "nat" {
 		add("KUBE-SERVICES", `-m comment --comment "kubernetes service nodeports; NOTE: this must be the last rule in `+
@@ -59,14 +59,14 @@ func (t *Table) Save(table string) string {
 }
 
 // renderRule adds the lines for one Service port to the nat or the filter table.
-func (t *Table) describe(r Rule, nat bool, add func(chain, format string, args ...any)) {
+func (t *Table) renderRule(r Rule, nat bool, add func(chain, format string, args ...any)) {
 	cut := strings.IndexByte(r.ClusterIP, '/') + 1
 	protocol := cmp.Or(strings.ToLower(strings.TrimSuffix(r.ClusterIP[:cut], "/")), "tcp")
 	ip, port, _ := strings.Cut(r.ClusterIP[cut:], ":")
 	const match = `-d %s/32 -p %s -m comment --comment "%s %s" -m %[2]s --dport %[5]s -j %s`
 	endpoints, service := r.Endpoints, chainName("SVC", r.Name+protocol)
-	if r.Local != nil {
-		endpoints, service = onNode(r.Local, t.machine.Name), chainName("SVL", r.Name+protocol)
+	if r.InternalLocal != nil {
+		endpoints, service = endpointsOnNode(r.InternalLocal, t.machine.Name), chainName("SVL", r.Name+protocol)
 	}
 	switch {
 	case !nat && len(r.Endpoints) == 0:

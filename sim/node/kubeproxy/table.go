@@ -16,21 +16,21 @@ import (
 // Table holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
 // It is cleared on every boot.
 type Table struct {
-	machine *hardware.Machine
-	kernel  *sim.Kernel
-	random  *sim.Stream // created on first use
-	rules   map[string]Rule
-	ports   map[int]string // maps a node port to the key of its rule
-	since   sim.Time
-	next    map[string]Rule // the rules being written, which take effect at pendingAt; nil if there are none
-	nextAt  sim.Time
-	clients map[string]client // session affinity state, by cluster IP
+	machine      *hardware.Machine
+	kernel       *sim.Kernel
+	random       *sim.Stream // created on first use
+	rules        map[string]Rule
+	nodePorts    map[int]string // maps a node port to the key of its rule
+	lastSync     sim.Time
+	pendingRules map[string]Rule // the rules being written, which take effect at pendingAt; nil if there are none
+	pendingAt    sim.Time
+	affinity     map[string]affinityEntry // session affinity state, by cluster IP
 }
 
 // affinityEntry records the endpoint and time of the machine's last connection to a Service.
-type client struct {
+type affinityEntry struct {
 	endpoint string
-	last     sim.Time
+	lastUsed sim.Time
 }
 
 // NewTable creates an empty table for a machine and routes the machine's connections through it. The table is cleared
@@ -39,35 +39,35 @@ func NewTable(m *hardware.Machine) *Table {
 	t := &Table{machine: m, kernel: m.Datacenter().Kernel()}
 	m.OnBoot(func() {
 		t.rules = nil
-		t.ports = nil
-		t.next = nil
-		t.clients = nil
+		t.nodePorts = nil
+		t.pendingRules = nil
+		t.affinity = nil
 	})
 	m.Translate(t.Translate)
 	m.TranslateUDP(t.translateUDP)
-	m.TranslateArriving(t.arriving)
+	m.TranslateInbound(t.translateNodePort)
 	return t
 }
 
 // write schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
 func (t *Table) write(rules map[string]Rule, at sim.Time) {
-	t.look()
-	t.next, t.nextAt = rules, at
+	t.commitPending()
+	t.pendingRules, t.pendingAt = rules, at
 }
 
 // commitPending activates the pending rules if their write has finished.
-func (t *Table) look() {
-	if t.next != nil && t.kernel.Now() >= t.nextAt {
-		t.rules = t.next
-		t.since = t.nextAt
-		t.next = nil
-		t.ports = nil
+func (t *Table) commitPending() {
+	if t.pendingRules != nil && t.kernel.Now() >= t.pendingAt {
+		t.rules = t.pendingRules
+		t.lastSync = t.pendingAt
+		t.pendingRules = nil
+		t.nodePorts = nil
 		for address, rule := range t.rules { // any order: each node port belongs to exactly one Service
 			if rule.NodePort != 0 {
-				if t.ports == nil {
-					t.ports = map[int]string{}
+				if t.nodePorts == nil {
+					t.nodePorts = map[int]string{}
 				}
-				t.ports[rule.NodePort] = address
+				t.nodePorts[rule.NodePort] = address
 			}
 		}
 	}
@@ -75,21 +75,21 @@ func (t *Table) look() {
 
 // Lookup returns the rule for "clusterIP:port".
 func (t *Table) Lookup(address string) (Rule, bool) {
-	t.look()
+	t.commitPending()
 	rule, ok := t.rules[address]
 	return rule, ok
 }
 
 // Len returns the number of rules.
 func (t *Table) Len() int {
-	t.look()
+	t.commitPending()
 	return len(t.rules)
 }
 
 // LastSync returns when the current rules took effect.
-func (t *Table) Written() sim.Time {
-	t.look()
-	return t.since
+func (t *Table) LastSync() sim.Time {
+	t.commitPending()
+	return t.lastSync
 }
 
 // Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. The
@@ -102,8 +102,8 @@ func (t *Table) Translate(host string, port int) (to string, verdict hardware.Ve
 	}
 	t.kernel.Because(t.kernel.Trace().WriteOf(rule.Revision))
 	endpoints := rule.Endpoints
-	if len(endpoints) > 0 && rule.Local != nil {
-		endpoints = onNode(rule.Local, t.machine.Name)
+	if len(endpoints) > 0 && rule.InternalLocal != nil {
+		endpoints = endpointsOnNode(rule.InternalLocal, t.machine.Name)
 		if len(endpoints) == 0 {
 			return "", hardware.Dropped
 		}
@@ -123,9 +123,9 @@ func (t *Table) translateUDP(host string, port int, flow string) (to string, ver
 }
 
 // translateNodePort applies the rules to an incoming connection to one of the machine's ports.
-func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
-	t.look()
-	address, ok := t.ports[port]
+func (t *Table) translateNodePort(port int) (to string, verdict hardware.Verdict) {
+	t.commitPending()
+	address, ok := t.nodePorts[port]
 	if !ok {
 		return "", hardware.Passed
 	}
@@ -135,8 +135,8 @@ func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
 	if len(endpoints) == 0 {
 		return "", hardware.Rejected
 	}
-	if rule.Outside != nil {
-		endpoints = onNode(rule.Outside, t.machine.Name)
+	if rule.ExternalLocal != nil {
+		endpoints = endpointsOnNode(rule.ExternalLocal, t.machine.Name)
 		if len(endpoints) == 0 {
 			return "", hardware.Dropped
 		}
@@ -148,9 +148,9 @@ func (t *Table) arriving(port int) (to string, verdict hardware.Verdict) {
 func (t *Table) pick(rule *Rule, endpoints []string) string {
 	now := t.kernel.Now()
 	if rule.Affinity > 0 {
-		if c, ok := t.clients[rule.ClusterIP]; ok && now.Sub(c.last) < rule.Affinity &&
+		if c, ok := t.affinity[rule.ClusterIP]; ok && now.Sub(c.lastUsed) < rule.Affinity &&
 			slices.Contains(endpoints, c.endpoint) {
-			t.clients[rule.ClusterIP] = client{c.endpoint, now}
+			t.affinity[rule.ClusterIP] = affinityEntry{c.endpoint, now}
 			return c.endpoint
 		}
 	}
@@ -159,10 +159,10 @@ func (t *Table) pick(rule *Rule, endpoints []string) string {
 	}
 	endpoint := endpoints[t.random.IntN(len(endpoints))]
 	if rule.Affinity > 0 {
-		if t.clients == nil {
-			t.clients = map[string]client{}
+		if t.affinity == nil {
+			t.affinity = map[string]affinityEntry{}
 		}
-		t.clients[rule.ClusterIP] = client{endpoint, now}
+		t.affinity[rule.ClusterIP] = affinityEntry{endpoint, now}
 	}
 	return endpoint
 }

@@ -27,9 +27,9 @@ type Line struct {
 
 // ForComponent returns a component's log on a machine within [from, to]. It contains the component's own output and,
 // except for etcd, keepalived and kube-vip, its trace events, API writes and fatal errors in klog format.
-func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
+func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Line {
 	var lines []Line
-	outputs := m.Outputs(component)
+	outputs := m.Logs(component)
 	for i := range outputs {
 		if o := &outputs[i]; o.T >= from && o.T <= to {
 			if text := o.Line.String(); text != "" {
@@ -58,10 +58,10 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 		}
 		lines = append(lines, Line{k.Wall(e.T), 0, fmt.Sprintf("%q %s=%q", message, kind, name), false})
 	}
-	ends := m.LastWords(component)
+	ends := m.ExitErrors(component)
 	for i := range ends {
 		if o := &ends[i]; o.T >= from && o.T <= to {
-			lines = append(lines, Line{k.Wall(o.T), o.PID, lastWords(o.Line.String()), false})
+			lines = append(lines, Line{k.Wall(o.T), o.PID, formatFatalError(o.Line.String()), false})
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b Line) int { return a.At.Compare(b.At) })
@@ -70,7 +70,7 @@ func Of(m *hardware.Machine, component string, from, to sim.Time) []Line {
 
 // formatFatalError formats the reason why a component exited. Flag errors are printed as they are, and everything else
 // as a klog error (component-base/cli/run.go, v1.23 to v1.36). HAProxy and nginx do not use klog.
-func lastWords(why string) string {
+func formatFatalError(why string) string {
 	if strings.HasPrefix(why, "Error: ") || strings.HasPrefix(why, "[ALERT]") || strings.HasPrefix(why, "nginx: ") {
 		return why
 	}

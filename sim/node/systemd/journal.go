@@ -6,77 +6,77 @@ import (
 )
 
 // journalEvent is the kind of service event that systemd logs.
-type change uint8
+type journalEvent uint8
 
 const (
-	started change = iota
-	stopping
-	stopped
-	deactivated
-	exited
-	failed
-	restarts
-	unlocated // for this event and the next, the description holds the path and the error
-	unspawned
+	eventStarted journalEvent = iota
+	eventStopping
+	eventStopped
+	eventDeactivated
+	eventExited
+	eventFailed
+	eventRestartScheduled
+	eventExecutableNotFound // for this event and the next, the description holds the path and the error
+	eventSpawnFailed
 )
 
 // journalEntry is a journal record that is formatted only when it is read.
-type entry struct {
+type journalEntry struct {
 	at          time.Time
-	change      change
+	event       journalEvent
 	unit        string
 	description string
 	pid, n      int
 }
 
 // JournalLine is a journal line written by systemd itself.
-type Line struct {
-	At    time.Time // the timestamp on the machine's clock
-	Unit  string
-	PID   int  // the PID of the service's process at that time
-	Ended bool // the line reports that the process exited
-	Text  string
+type JournalLine struct {
+	At            time.Time // the timestamp on the machine's clock
+	Unit          string
+	PID           int  // the PID of the service's process at that time
+	ProcessExited bool // the line reports that the process exited
+	Text          string
 }
 
-func (s *Manager) note(c change, u *service, n int) {
-	s.journal = append(s.journal, entry{s.machine.Clock().Now(), c, u.name, u.file.description, u.pid, n})
+func (s *Manager) logEvent(c journalEvent, u *service, n int) {
+	s.journal = append(s.journal, journalEntry{s.machine.Clock().Now(), c, u.name, u.file.description, u.pid, n})
 }
 
 // Journal returns systemd's log of service events, oldest first. The journal persists across reboots.
-func (s *Manager) Journal() []Line {
-	lines := make([]Line, 0, len(s.journal))
+func (s *Manager) Journal() []JournalLine {
+	lines := make([]JournalLine, 0, len(s.journal))
 	for i := range s.journal {
 		e := &s.journal[i]
-		lines = append(lines, Line{e.at, e.unit, e.pid, e.change == deactivated || e.change == exited, e.text()})
+		lines = append(lines, JournalLine{e.at, e.unit, e.pid, e.event == eventDeactivated || e.event == eventExited, e.text()})
 	}
 	return lines
 }
 
 // text formats an entry as systemd 255 does (src/core/service.c, unit.c).
-func (e *entry) text() string {
+func (e *journalEntry) text() string {
 	unit := e.unit + ".service"
-	switch e.change {
-	case unlocated:
+	switch e.event {
+	case eventExecutableNotFound:
 		return unit + ": Unable to locate executable " + e.description
-	case unspawned:
+	case eventSpawnFailed:
 		return unit + ": Failed at step EXEC spawning " + e.description
 	}
 	named := unit
 	if e.description != "" {
 		named += " - " + e.description
 	}
-	switch e.change {
-	case started:
+	switch e.event {
+	case eventStarted:
 		return "Started " + named + "."
-	case stopping:
+	case eventStopping:
 		return "Stopping " + named + "..."
-	case stopped:
+	case eventStopped:
 		return "Stopped " + named + "."
-	case deactivated:
+	case eventDeactivated:
 		return unit + ": Deactivated successfully."
-	case exited:
+	case eventExited:
 		return unit + ": Main process exited, " + ExitText(e.n)
-	case restarts:
+	case eventRestartScheduled:
 		return fmt.Sprintf("%s: Scheduled restart job, restart counter is at %d.", unit, e.n)
 	}
 	return unit + ": Failed with result '" + Result(e.n) + "'."

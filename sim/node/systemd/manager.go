@@ -24,27 +24,27 @@ type Program func(p *hardware.Process, argv []string)
 
 // ExecutableResolver returns the program stored at a path on the machine's disk. It is called at each start, and fails
 // like execve(2) if the file is missing, not executable or not a program.
-type Executables func(path string) (Program, error)
+type ExecutableResolver func(path string) (Program, error)
 
 // Manager is the service manager of one machine.
 type Manager struct {
-	machine  *hardware.Machine
-	programs Executables
-	loaded   map[string]*service
-	order    []string // service names in the order in which they were loaded
-	enabled  map[string]bool
-	usual    []string // the services that were enabled at the first boot
-	changed  func()   // called when a service's process starts or exits
-	stopping bool
-	delay    *delay
-	journal  []entry
+	machine          *hardware.Machine
+	programs         ExecutableResolver
+	loaded           map[string]*service
+	order            []string // service names in the order in which they were loaded
+	enabled          map[string]bool
+	initiallyEnabled []string // the services that were enabled at the first boot
+	onChange         func()   // called when a service's process starts or exits
+	shuttingDown     bool
+	inhibitor        *inhibitorLock
+	journal          []journalEntry
 }
 
 // inhibitorLock is a process's lock that delays shutdown (systemd-inhibit(1), mode delay).
-type delay struct {
-	process *hardware.Process
-	atMost  time.Duration
-	prepare func(done func())
+type inhibitorLock struct {
+	process  *hardware.Process
+	maxDelay time.Duration
+	prepare  func(done func())
 }
 
 // State is the ActiveState of a service.
@@ -60,26 +60,26 @@ const (
 )
 
 type service struct {
-	name     string
-	file     *file
-	state    State
-	process  *hardware.Process
-	pid      int // the PID of the most recent process
-	argv     []string
-	image    hardware.Content // the content of the executable that the process runs
-	restart  sim.Timer
-	starts   []sim.Time // the start times within the start limit interval
-	restarts int
-	status   hardware.ExitStatus
-	since    sim.Time // when the current state was entered; 0 if unchanged since power-on
-	wanted   bool     // false if an administrator stopped the service
-	onStop   []func()
+	name         string
+	file         *unitFile
+	state        State
+	process      *hardware.Process
+	pid          int // the PID of the most recent process
+	argv         []string
+	executable   hardware.Content // the content of the executable that the process runs
+	restartTimer sim.Timer
+	starts       []sim.Time // the start times within the start limit interval
+	restarts     int
+	status       hardware.ExitStatus
+	since        sim.Time // when the current state was entered; 0 if unchanged since power-on
+	shouldRun    bool     // false if an administrator stopped the service
+	onStop       []func()
 }
 
 // Install creates a machine's service manager, which starts the enabled services at every boot. changed is called when
 // a service's process starts or exits.
-func Install(m *hardware.Machine, programs Executables, changed func()) *Manager {
-	s := &Manager{machine: m, programs: programs, changed: changed,
+func Install(m *hardware.Machine, programs ExecutableResolver, changed func()) *Manager {
+	s := &Manager{machine: m, programs: programs, onChange: changed,
 		loaded: map[string]*service{}, enabled: map[string]bool{}}
 	m.OnBoot(s.boot)
 	m.OnShutdown(s.shutdown)
@@ -105,20 +105,20 @@ func (s *Manager) Disable(name string) { delete(s.enabled, name) }
 func (s *Manager) Enabled(name string) bool { return s.enabled[name] }
 
 // StoppedServices returns the services that were enabled at the first boot but currently have no process.
-func (s *Manager) Missing() []string {
-	if s.stopping || !s.machine.Booted() {
+func (s *Manager) StoppedServices() []string {
+	if s.shuttingDown || !s.machine.Booted() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.usual), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(s.initiallyEnabled), func(name string) bool {
 		u := s.loaded[name]
 		return u != nil && u.process != nil
 	})
 }
 
 func (s *Manager) boot() {
-	s.stopping = false
-	if s.usual == nil {
-		s.usual = slices.Sorted(maps.Keys(s.enabled))
+	s.shuttingDown = false
+	if s.initiallyEnabled == nil {
+		s.initiallyEnabled = slices.Sorted(maps.Keys(s.enabled))
 	}
 	s.loaded, s.order = map[string]*service{}, nil
 	for _, p := range s.machine.Disk().List(UnitDir) {
@@ -129,16 +129,16 @@ func (s *Manager) boot() {
 }
 
 // read loads and parses a service's unit file.
-func (s *Manager) read(name string) (*file, error) {
-	text, err := s.text(name)
+func (s *Manager) read(name string) (*unitFile, error) {
+	text, err := s.unitText(name)
 	if err != nil {
 		return nil, err
 	}
-	known := s.machine.Datacenter().Kernel().Memo(unitMemo{}, func() any { return map[string]*file{} }).(map[string]*file)
+	known := s.machine.Datacenter().Kernel().Memo(unitMemo{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
 	if f := known[string(text)]; f != nil {
 		return f, nil
 	}
-	f, err := parse(text)
+	f, err := parseUnitFile(text)
 	if err != nil {
 		return nil, fmt.Errorf("Unit %s.service has a bad unit file setting.", name)
 	}
@@ -147,7 +147,7 @@ func (s *Manager) read(name string) (*file, error) {
 }
 
 // unitText returns a service's unit file concatenated with its drop-ins.
-func (s *Manager) text(name string) ([]byte, error) {
+func (s *Manager) unitText(name string) ([]byte, error) {
 	disk := s.machine.Disk()
 	text, err := disk.ReadFile(UnitDir + "/" + name + ".service")
 	if err != nil {
@@ -210,7 +210,7 @@ func (s *Manager) Start(name string) error {
 	if err != nil {
 		return err
 	}
-	u.wanted = true
+	u.shouldRun = true
 	if u.state == Active || u.state == Deactivating {
 		return nil
 	}
@@ -226,10 +226,10 @@ func (s *Manager) Stop(name string, done func()) error {
 	if err != nil {
 		return err
 	}
-	u.wanted = false
-	u.restart.Stop()
+	u.shouldRun = false
+	u.restartTimer.Stop()
 	if u.process == nil {
-		s.enter(u, Inactive)
+		s.setState(u, Inactive)
 		if done != nil {
 			s.machine.Scope().After(0, "stopped", done)
 		}
@@ -241,8 +241,8 @@ func (s *Manager) Stop(name string, done func()) error {
 	if u.state == Deactivating {
 		return nil
 	}
-	s.enter(u, Deactivating)
-	s.note(stopping, u, 0)
+	s.setState(u, Deactivating)
+	s.logEvent(eventStopping, u, 0)
 	process := u.process
 	process.Signal(hardware.SIGTERM)
 	s.machine.Scope().After(u.file.timeoutStop, "TimeoutStopSec", func() { process.Signal(hardware.SIGKILL) })
@@ -266,7 +266,7 @@ func (s *Manager) Services() []string {
 	return names
 }
 
-func (s *Manager) enter(u *service, state State) {
+func (s *Manager) setState(u *service, state State) {
 	u.state, u.since = state, s.machine.Scope().Now()
 }
 
@@ -276,55 +276,55 @@ const exitExec = 203
 // run starts the service's process, unless the start limit has been reached.
 func (s *Manager) run(u *service) {
 	scope := s.machine.Scope()
-	if u.file.limitWithin > 0 {
+	if u.file.startLimitInterval > 0 {
 		recent := u.starts[:0]
 		for _, t := range u.starts {
-			if scope.Now().Sub(t) < u.file.limitWithin {
+			if scope.Now().Sub(t) < u.file.startLimitInterval {
 				recent = append(recent, t)
 			}
 		}
 		u.starts = recent
-		if len(u.starts) >= u.file.limitBurst {
-			s.enter(u, Failed)
+		if len(u.starts) >= u.file.startLimitBurst {
+			s.setState(u, Failed)
 			scope.Emit(sim.Event{Level: sim.Story, Component: "systemd", Reason: "StartLimitHit",
 				Object: "service/" + s.machine.Name + "/" + u.name,
 				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd gives it up", u.name, len(u.starts),
-					u.file.limitWithin), Setting: "StartLimitBurst"})
+					u.file.startLimitInterval), Setting: "StartLimitBurst"})
 			return
 		}
 		u.starts = append(u.starts, scope.Now())
 	}
-	argv := s.expand(u.file)
+	argv := s.expandCommand(u.file)
 	program, err := s.programs(argv[0])
-	u.argv, u.image = argv, s.image(argv[0])
+	u.argv, u.executable = argv, s.readExecutable(argv[0])
 	if err != nil {
 		program = func(p *hardware.Process, _ []string) {
-			line := entry{at: s.machine.Clock().Now(), unit: u.name, pid: p.PID}
+			line := journalEntry{at: s.machine.Clock().Now(), unit: u.name, pid: p.PID}
 			if !s.machine.Disk().Exists(argv[0]) {
-				line.change, line.description = unlocated, "'"+argv[0]+"': "+err.Error()
+				line.event, line.description = eventExecutableNotFound, "'"+argv[0]+"': "+err.Error()
 				s.journal = append(s.journal, line)
 			}
-			line.change, line.description = unspawned, argv[0]+": "+err.Error()
+			line.event, line.description = eventSpawnFailed, argv[0]+": "+err.Error()
 			s.journal = append(s.journal, line)
 			p.Exit(exitExec, "EXEC: "+err.Error())
 		}
 	}
-	s.enter(u, Active)
+	s.setState(u, Active)
 	p := s.machine.Start(path.Base(argv[0]), func(p *hardware.Process) { program(p, argv[1:]) })
 	u.process, u.pid = p, p.PID
-	s.changed()
-	s.note(started, u, 0)
-	p.Wait(scope, func(status hardware.ExitStatus) { s.exited(u, status) })
+	s.onChange()
+	s.logEvent(eventStarted, u, 0)
+	p.Wait(scope, func(status hardware.ExitStatus) { s.handleExit(u, status) })
 }
 
 // handleExit records the exit of a service's process and applies the restart policy.
-func (s *Manager) exited(u *service, status hardware.ExitStatus) {
+func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	u.process, u.status = nil, status
-	s.changed()
-	if u.state == Deactivating || !u.wanted || s.stopping {
-		s.enter(u, Inactive)
-		s.note(deactivated, u, 0)
-		s.note(stopped, u, 0)
+	s.onChange()
+	if u.state == Deactivating || !u.shouldRun || s.shuttingDown {
+		s.setState(u, Inactive)
+		s.logEvent(eventDeactivated, u, 0)
+		s.logEvent(eventStopped, u, 0)
 		waiting := u.onStop
 		u.onStop = nil
 		for _, fn := range waiting {
@@ -334,35 +334,35 @@ func (s *Manager) exited(u *service, status hardware.ExitStatus) {
 	}
 	clean := status.Code == 0 || status.Code == 143
 	if clean {
-		s.note(deactivated, u, 0)
+		s.logEvent(eventDeactivated, u, 0)
 	} else {
-		s.note(exited, u, status.Code)
-		s.note(failed, u, status.Code)
+		s.logEvent(eventExited, u, status.Code)
+		s.logEvent(eventFailed, u, status.Code)
 		s.machine.Scope().Emit(sim.Event{Level: sim.Story, Component: "systemd", Reason: "ServiceExited",
 			Object: "service/" + s.machine.Name + "/" + u.name,
 			Message: fmt.Sprintf("%s.service: main process exited with status %d: %s", u.name, status.Code,
-				firstLine(status.Why))})
+				firstLine(status.Reason))})
 	}
 	if u.file.restart != "always" && (u.file.restart != "on-failure" || clean) {
 		if clean {
-			s.enter(u, Inactive)
+			s.setState(u, Inactive)
 		} else {
-			s.enter(u, Failed)
+			s.setState(u, Failed)
 		}
 		return
 	}
-	s.enter(u, Activating)
+	s.setState(u, Activating)
 	u.restarts++
-	u.restart = s.machine.Scope().After(u.file.restartAfter, "RestartSec", func() {
-		s.note(restarts, u, u.restarts)
+	u.restartTimer = s.machine.Scope().After(u.file.restartAfter, "RestartSec", func() {
+		s.logEvent(eventRestartScheduled, u, u.restarts)
 		s.run(u)
 	})
 }
 
 // DelayShutdown makes a clean shutdown wait until prepare calls done, for at most maxDelay. The lock is held while p is
 // alive. Only one lock is supported, because a machine has one kubelet.
-func (s *Manager) DelayShutdown(p *hardware.Process, atMost time.Duration, prepare func(done func())) {
-	s.delay = &delay{p, atMost, prepare}
+func (s *Manager) DelayShutdown(p *hardware.Process, maxDelay time.Duration, prepare func(done func())) {
+	s.inhibitor = &inhibitorLock{p, maxDelay, prepare}
 }
 
 // firstLine returns the first line of text.
@@ -374,25 +374,25 @@ func firstLine(text string) string {
 // inhibitorReleaseDelay is the time from the release of the last inhibitor lock until processes get SIGTERM, while
 // logind asks systemd to reboot and systemd queues a job for each unit. The kubelet reports its last pod exits in this
 // window. An estimate; not measured.
-const afterRelease = 100 * time.Millisecond
+const inhibitorReleaseDelay = 100 * time.Millisecond
 
 // shutdown stops all of the machine's processes with SIGTERM. It calls done when they have exited or the default stop
 // timeout has expired.
 func (s *Manager) shutdown(done func()) {
-	if d := s.delay; d != nil && d.process.Alive() && d.atMost > 0 {
-		s.delay = nil
+	if d := s.inhibitor; d != nil && d.process.Alive() && d.maxDelay > 0 {
+		s.inhibitor = nil
 		once := func() {
-			if s.machine.Up() && !s.stopping {
+			if s.machine.Up() && !s.shuttingDown {
 				s.shutdown(done)
 			}
 		}
-		s.machine.Scope().After(d.atMost, "InhibitDelayMaxSec", once)
-		d.prepare(func() { s.machine.Scope().After(afterRelease, "logind", once) })
+		s.machine.Scope().After(d.maxDelay, "InhibitDelayMaxSec", once)
+		d.prepare(func() { s.machine.Scope().After(inhibitorReleaseDelay, "logind", once) })
 		return
 	}
-	s.stopping = true
+	s.shuttingDown = true
 	for _, name := range s.order {
-		s.loaded[name].restart.Stop()
+		s.loaded[name].restartTimer.Stop()
 	}
 	scope := s.machine.Scope()
 	finished := false
@@ -418,5 +418,5 @@ func (s *Manager) shutdown(done func()) {
 		p.Signal(hardware.SIGTERM)
 	}
 	// 90s: DefaultTimeoutStopSec in systemd-system.conf(5).
-	scope.After(defaultStop, "DefaultTimeoutStopSec", finish)
+	scope.After(defaultStopTimeout, "DefaultTimeoutStopSec", finish)
 }

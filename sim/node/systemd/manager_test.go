@@ -35,15 +35,15 @@ func newMachine(t *testing.T, unitText string, life time.Duration) (*sim.Kernel,
 	return k, s, &starts
 }
 
-func until(t *testing.T, k *sim.Kernel, at time.Duration) {
+func runUntil(t *testing.T, k *sim.Kernel, at time.Duration) {
 	require.NoError(t, k.RunUntil(sim.Time(at)))
 }
 
-const always = "[Service]\nExecStart=/usr/bin/job \\\n  --a=1 --b\nRestart=always\nRestartSec=10\nStartLimitInterval=0\n"
+const restartAlwaysUnit = "[Service]\nExecStart=/usr/bin/job \\\n  --a=1 --b\nRestart=always\nRestartSec=10\nStartLimitInterval=0\n"
 
 func TestServiceStartsAtBootAndIsRestarted(t *testing.T) {
-	k, s, starts := newMachine(t, always, 5*time.Second)
-	until(t, k, 22*time.Second)
+	k, s, starts := newMachine(t, restartAlwaysUnit, 5*time.Second)
+	runUntil(t, k, 22*time.Second)
 	require.Equal(t, []string{"0:00.001 [--a=1 --b]", "0:15.002 [--a=1 --b]"}, *starts)
 	status, err := s.Status("job")
 	require.NoError(t, err)
@@ -55,65 +55,65 @@ func TestServiceStartsAtBootAndIsRestarted(t *testing.T) {
 }
 
 func TestStoppedServiceStaysStoppedUntilTheNextBoot(t *testing.T) {
-	k, s, starts := newMachine(t, always, 0)
-	until(t, k, time.Second)
+	k, s, starts := newMachine(t, restartAlwaysUnit, 0)
+	runUntil(t, k, time.Second)
 	stopped := false
 	require.NoError(t, s.Stop("job", func() { stopped = true }))
-	until(t, k, time.Minute)
+	runUntil(t, k, time.Minute)
 	require.True(t, stopped)
 	require.Len(t, *starts, 1)
 	s.Machine().PowerOff()
 	s.Machine().PowerOn()
-	until(t, k, 2*time.Minute)
+	runUntil(t, k, 2*time.Minute)
 	require.Len(t, *starts, 2)
 }
 
 func TestServiceThatDoesNotStopIsKilledAfterItsTimeout(t *testing.T) {
-	for unit, want := range map[string]time.Duration{always: 91 * time.Second, // any order: each test case is independent
-		always + "TimeoutStopSec=5\n": 6 * time.Second} {
+	for unit, want := range map[string]time.Duration{restartAlwaysUnit: 91 * time.Second, // any order: each test case is independent
+		restartAlwaysUnit + "TimeoutStopSec=5\n": 6 * time.Second} {
 		k, s, _ := newMachine(t, unit, 0)
-		until(t, k, time.Second)
+		runUntil(t, k, time.Second)
 		s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
 		stopped := sim.Time(0)
 		require.NoError(t, s.Stop("job", func() { stopped = k.Now() }))
-		until(t, k, 10*time.Minute)
+		runUntil(t, k, 10*time.Minute)
 		require.Equal(t, sim.Time(want), stopped)
 	}
 }
 
-func TestChangedUnitFileCountsAfterDaemonReload(t *testing.T) {
-	k, s, starts := newMachine(t, always, 0)
-	until(t, k, time.Second)
+func TestUnitFileChangeTakesEffectAfterDaemonReload(t *testing.T) {
+	k, s, starts := newMachine(t, restartAlwaysUnit, 0)
+	runUntil(t, k, time.Second)
 	require.NoError(t, s.Machine().Disk().WriteFile(UnitDir+"/job.service",
 		[]byte("[Service]\nExecStart=/usr/bin/job --new\n")))
 	require.NoError(t, s.Restart("job", nil))
-	until(t, k, 2*time.Second)
+	runUntil(t, k, 2*time.Second)
 	s.DaemonReload()
 	require.NoError(t, s.Restart("job", nil))
-	until(t, k, 3*time.Second)
+	runUntil(t, k, 3*time.Second)
 	require.Equal(t, []string{"0:00.001 [--a=1 --b]", "0:01.001 [--a=1 --b]", "0:02.001 [--new]"}, *starts)
 }
 
 func TestServiceThatKeepsFailingHitsTheStartLimit(t *testing.T) {
 	k, s, starts := newMachine(t, "[Service]\nExecStart=/usr/bin/job\nRestart=always\n", time.Millisecond)
-	until(t, k, time.Minute)
+	runUntil(t, k, time.Minute)
 	require.Len(t, *starts, 5)
 	status, err := s.Status("job")
 	require.NoError(t, err)
 	require.Equal(t, Failed, status.State)
 }
 
-func TestOnFailureDoesNotRestartWhatEndedWell(t *testing.T) {
+func TestOnFailureDoesNotRestartAfterCleanExit(t *testing.T) {
 	k, s, starts := newMachine(t, "[Service]\nExecStart=/usr/bin/job\nRestart=on-failure\n", 0)
-	until(t, k, time.Second)
+	runUntil(t, k, time.Second)
 	s.Machine().Processes()[0].Signal(hardware.SIGTERM)
-	until(t, k, time.Minute)
+	runUntil(t, k, time.Minute)
 	require.Len(t, *starts, 1)
 }
 
 func TestServiceWithoutProgramIsTriedAgain(t *testing.T) {
 	k, s, starts := newMachine(t, "[Service]\nExecStart=/opt/job\nRestart=on-failure\nRestartSec=5\n", 0)
-	until(t, k, 4*time.Second)
+	runUntil(t, k, 4*time.Second)
 	require.Empty(t, *starts)
 	status, err := s.Status("job")
 	require.NoError(t, err)
@@ -127,31 +127,31 @@ func TestServiceWithoutProgramIsTriedAgain(t *testing.T) {
 }
 
 func TestUnknownServiceIsNotFound(t *testing.T) {
-	_, s, _ := newMachine(t, always, 0)
+	_, s, _ := newMachine(t, restartAlwaysUnit, 0)
 	require.EqualError(t, s.Start("nothing"), "Unit nothing.service not found.")
 }
 
-func TestShutdownTerminatesWhatRunsAndWaitsForItAtMost90Seconds(t *testing.T) {
-	k, s, _ := newMachine(t, always, 0)
-	until(t, k, time.Second)
+func TestShutdownWaitsAtMost90SecondsForProcesses(t *testing.T) {
+	k, s, _ := newMachine(t, restartAlwaysUnit, 0)
+	runUntil(t, k, time.Second)
 	off := sim.Time(0)
 	s.Machine().Processes()[0].OnTerm(func() {}) // ignore SIGTERM
 	s.Machine().Shutdown(func() { off = k.Now() })
-	until(t, k, 10*time.Minute)
+	runUntil(t, k, 10*time.Minute)
 	require.Equal(t, sim.Time(91*time.Second), off)
 	require.False(t, s.Machine().Up())
 }
 
-func TestInhibitorLockDelaysAShutdownAtMostThatLong(t *testing.T) {
+func TestInhibitorLockDelaysShutdownUpToItsLimit(t *testing.T) {
 	for name, prepare := range map[string]func(done func()){"done": func(done func()) { done() },
 		"deaf": func(func()) {}} {
-		k, s, _ := newMachine(t, always, 0)
-		until(t, k, time.Second)
+		k, s, _ := newMachine(t, restartAlwaysUnit, 0)
+		runUntil(t, k, time.Second)
 		s.DelayShutdown(s.Machine().Processes()[0], 30*time.Second, prepare)
 		off := sim.Time(0)
 		s.Machine().Shutdown(func() { off = k.Now() })
-		until(t, k, time.Minute)
-		want := map[string]sim.Time{"done": sim.Time(time.Second + afterRelease), "deaf": sim.Time(31 * time.Second)}
+		runUntil(t, k, time.Minute)
+		want := map[string]sim.Time{"done": sim.Time(time.Second + inhibitorReleaseDelay), "deaf": sim.Time(31 * time.Second)}
 		require.Equal(t, want[name], off)
 	}
 }

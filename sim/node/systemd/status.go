@@ -35,16 +35,16 @@ func (s *Manager) Status(name string) (Status, error) {
 }
 
 // readExecutable returns the content of the file at path, or nil if there is none.
-func (s *Manager) image(path string) hardware.Content {
+func (s *Manager) readExecutable(path string) hardware.Content {
 	content, _ := s.machine.Disk().Read(path) // content is nil if the file does not exist
 	return content
 }
 
 // IsExecutableBusy reports whether a service is running the file at path. Such a file cannot be written (ETXTBSY), but
 // it can be replaced by a rename.
-func (s *Manager) Busy(path string) bool {
+func (s *Manager) IsExecutableBusy(path string) bool {
 	for _, u := range s.loaded { // any order: any match gives the same result
-		if u.process != nil && u.argv[0] == path && u.image != nil && u.image == s.image(path) {
+		if u.process != nil && u.argv[0] == path && u.executable != nil && u.executable == s.readExecutable(path) {
 			return true
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Manager) Busy(path string) bool {
 }
 
 // expandCommand returns a service's command line with $NAME and ${NAME} expanded.
-func (s *Manager) expand(f *file) []string {
+func (s *Manager) expandCommand(f *unitFile) []string {
 	if len(f.environments) == 0 && len(f.environmentFiles) == 0 {
 		return f.execStart
 	}

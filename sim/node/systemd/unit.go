@@ -11,35 +11,35 @@ import (
 )
 
 // defaultStopTimeout is DefaultTimeoutStopSec (systemd-system.conf(5)).
-const defaultStop = 90 * time.Second
+const defaultStopTimeout = 90 * time.Second
 
 // unitFile holds the settings parsed from a unit file.
-type file struct {
-	description  string
-	execStart    []string
-	restart      string // the restart policy: no, always or on-failure
-	restartAfter time.Duration
-	timeoutStop  time.Duration
-	limitBurst   int
-	limitWithin  time.Duration
-	environments []string
+type unitFile struct {
+	description        string
+	execStart          []string
+	restart            string // the restart policy: no, always or on-failure
+	restartAfter       time.Duration
+	timeoutStop        time.Duration
+	startLimitBurst    int
+	startLimitInterval time.Duration
+	environments       []string
 	// environmentFiles are read at each start. A file whose name starts with "-" is optional.
 	environmentFiles []string
 }
 
 // parseUnitFile parses a unit file. Keys that have no effect in the simulation are ignored, as systemd ignores unknown
 // keys.
-func parse(text []byte) (*file, error) {
+func parseUnitFile(text []byte) (*unitFile, error) {
 	options, err := unit.Deserialize(bytes.NewReader(text))
 	if err != nil {
 		return nil, err
 	}
-	f := &file{
-		restart:      "no",
-		restartAfter: 100 * time.Millisecond, // DefaultRestartSec in systemd-system.conf(5)
-		timeoutStop:  defaultStop,
-		limitBurst:   5,                // systemd's DefaultStartLimitBurst
-		limitWithin:  10 * time.Second, // systemd's DefaultStartLimitIntervalSec
+	f := &unitFile{
+		restart:            "no",
+		restartAfter:       100 * time.Millisecond, // DefaultRestartSec in systemd-system.conf(5)
+		timeoutStop:        defaultStopTimeout,
+		startLimitBurst:    5,                // systemd's DefaultStartLimitBurst
+		startLimitInterval: 10 * time.Second, // systemd's DefaultStartLimitIntervalSec
 	}
 	for _, o := range options {
 		var bad error
@@ -55,13 +55,13 @@ func parse(text []byte) (*file, error) {
 		case "Restart":
 			f.restart = o.Value
 		case "RestartSec":
-			f.restartAfter, bad = span(o.Value)
+			f.restartAfter, bad = parseTimeSpan(o.Value)
 		case "TimeoutStopSec":
-			f.timeoutStop, bad = span(o.Value)
+			f.timeoutStop, bad = parseTimeSpan(o.Value)
 		case "StartLimitInterval", "StartLimitIntervalSec":
-			f.limitWithin, bad = span(o.Value)
+			f.startLimitInterval, bad = parseTimeSpan(o.Value)
 		case "StartLimitBurst":
-			f.limitBurst, bad = strconv.Atoi(o.Value)
+			f.startLimitBurst, bad = strconv.Atoi(o.Value)
 		}
 		if bad != nil {
 			return nil, fmt.Errorf("failed to parse %s= value %q", o.Name, o.Value)
@@ -74,7 +74,7 @@ func parse(text []byte) (*file, error) {
 }
 
 // parseTimeSpan parses a systemd time span (systemd.time(7)): a number of seconds, or a number with a unit.
-func span(text string) (time.Duration, error) {
+func parseTimeSpan(text string) (time.Duration, error) {
 	if n, err := strconv.Atoi(text); err == nil {
 		return time.Duration(n) * time.Second, nil
 	}

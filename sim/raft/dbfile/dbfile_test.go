@@ -19,14 +19,14 @@ import (
 )
 
 // newTestDatabase returns a database with the given number of keys, whose values range from empty to several pages.
-func database(keys int) *raft.Database {
+func newTestDatabase(keys int) *raft.Database {
 	return raft.NewDatabase(sim.New(1), "3.6.5", func(yield func(string, []byte) bool) {
 		for i := 0; i < keys && yield(fmt.Sprint("/key/", i), bytes.Repeat([]byte{byte(i)}, i*i*37%9000)); i++ {
 		}
 	})
 }
 
-func changes(file []byte) (all []Change, err error) {
+func readChanges(file []byte) (all []Change, err error) {
 	err = Read(bytes.NewReader(file), int64(len(file)), func(c Change) error {
 		all = append(all, c)
 		return nil
@@ -34,7 +34,7 @@ func changes(file []byte) (all []Change, err error) {
 	return all, err
 }
 
-func open(t *testing.T, file []byte, pageSize int) *bbolt.DB {
+func openWithBbolt(t *testing.T, file []byte, pageSize int) *bbolt.DB {
 	path := filepath.Join(t.TempDir(), "db")
 	require.NoError(t, os.WriteFile(path, file, 0o600))
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true, PageSize: pageSize})
@@ -43,7 +43,7 @@ func open(t *testing.T, file []byte, pageSize int) *bbolt.DB {
 	return db
 }
 
-func requireSound(t *testing.T, db *bbolt.DB, keys int) {
+func requireValidDB(t *testing.T, db *bbolt.DB, keys int) {
 	require.NoError(t, db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
 			t.Error(err)
@@ -54,14 +54,14 @@ func requireSound(t *testing.T, db *bbolt.DB, keys int) {
 	}))
 }
 
-func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
+func TestBboltCanCheckAndModifyWrittenFiles(t *testing.T) {
 	for _, keys := range []int{0, 1, 9, 500} { // 500 keys need two levels of branch pages
-		file := Write(database(keys), nil)
-		require.Equal(t, file, Write(database(keys), nil))
+		file := Write(newTestDatabase(keys), nil)
+		require.Equal(t, file, Write(newTestDatabase(keys), nil))
 		pages, hash := file[:len(file)-sha256.Size], file[len(file)-sha256.Size:]
 		require.Equal(t, sha256.Sum256(pages), [sha256.Size]byte(hash))
-		db := open(t, pages, 0)
-		requireSound(t, db, keys)
+		db := openWithBbolt(t, pages, 0)
+		requireValidDB(t, db, keys)
 		require.NoError(t, db.Update(func(tx *bbolt.Tx) error { // delete most keys, as a compaction does
 			for i := 0; i < keys; i++ {
 				if i%7 != 0 {
@@ -70,22 +70,22 @@ func TestTheLibraryChecksAndChangesWhatIsWritten(t *testing.T) {
 			}
 			return nil
 		}))
-		requireSound(t, db, (keys+6)/7)
+		requireValidDB(t, db, (keys+6)/7)
 	}
 }
 
-func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
+func TestReadsFilesWrittenByBbolt(t *testing.T) {
 	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} { // a bucket with one key is stored inline
-		want, err := changes(Write(database(size.keys), nil))
+		want, err := readChanges(Write(newTestDatabase(size.keys), nil))
 		require.NoError(t, err)
 		require.Len(t, want, size.keys)
-		db := open(t, nil, size.page)
+		db := openWithBbolt(t, nil, size.page)
 		for part := range slices.Chunk(want, 150) { // several transactions leave free pages and two different headers
 			require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
 				bucket, err := tx.CreateBucketIfNotExists([]byte("key"))
 				require.NoError(t, err)
 				for _, c := range part {
-					value := message{}.bytes(fieldKey, c.Key).bytes(fieldValue, c.Value)
+					value := protoMessage{}.appendBytes(fieldKey, c.Key).appendBytes(fieldValue, c.Value)
 					require.NoError(t, bucket.Put(revisionKey(c.Revision, 0), value))
 				}
 				return nil
@@ -93,14 +93,14 @@ func TestWhatTheLibraryHasWrittenIsRead(t *testing.T) {
 		}
 		file, err := os.ReadFile(db.Path())
 		require.NoError(t, err)
-		require.True(t, Is(bytes.NewReader(file)))
-		found, err := changes(file)
+		require.True(t, IsDatabase(bytes.NewReader(file)))
+		found, err := readChanges(file)
 		require.NoError(t, err)
 		require.Equal(t, want, found)
 	}
 }
 
-func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
+func TestFileContainsOnlyUncompactedVersions(t *testing.T) {
 	store := mvcc.New()
 	for _, keys := range []string{"ab", "a", "c", "-c", "d", "d", "ab", "-a"} { // these create revisions 2 to 9
 		txn := store.Write()
@@ -114,7 +114,7 @@ func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
 		txn.End()
 	}
 	require.NoError(t, store.Compact(7))
-	all, err := changes(writePages(map[string][]record{"key": versions(store.Snapshot(), bytes.Clone)}))
+	all, err := readChanges(writePages(map[string][]record{"key": keyRecords(store.Snapshot(), bytes.Clone)}))
 	require.NoError(t, err)
 	var found []string
 	for _, c := range all {
@@ -124,8 +124,8 @@ func TestAFileHasTheVersionsThatCompactionHasLeft(t *testing.T) {
 		found)
 }
 
-func TestDamageIsNamed(t *testing.T) {
-	whole := Write(database(40), nil)
+func TestErrorsDescribeTheDamage(t *testing.T) {
+	whole := Write(newTestDatabase(40), nil)
 	bare := whole[:len(whole)-sha256.Size]
 	changed := func(file []byte, at int, b ...byte) []byte {
 		file = slices.Clone(file)
@@ -149,31 +149,31 @@ func TestDamageIsNamed(t *testing.T) {
 		`it has no bucket "key"`:            writePages(map[string][]record{"other": nil}),
 		"revision 2 cannot be read":         writePages(map[string][]record{"key": {garbled}}),
 		"lies outside its place":            changed(bare, len(bare)-pageSize+pageHeaderSize+8, 0xff, 0xff),
-		"uses some pages more than once":    sharingOneLeaf(),
+		"uses some pages more than once":    fileWithSharedLeaf(),
 		fmt.Sprint(branch, " has a wrong "): changed(bare, branch*pageSize+12, 0xff, 0xff, 0xff, 0xff),
 	} {
-		_, err := changes(file)
+		_, err := readChanges(file)
 		require.ErrorContains(t, err, want)
 	}
 }
 
 // fileWithSharedLeaf returns a file whose branch page refers to the same empty leaf 100 times.
-func sharingOneLeaf() []byte {
+func fileWithSharedLeaf() []byte {
 	file := writePages(map[string][]record{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
 	w := &pageWriter{slices.Clone(file[:4*pageSize])}
-	w.node(branchPage, slices.Repeat([]record{{child: 3}}, 100))
+	w.writeNode(branchPage, slices.Repeat([]record{{child: 3}}, 100))
 	return append(w.file, file[5*pageSize:]...)
 }
 
 func TestRandomDamageNeverPanics(t *testing.T) {
-	whole := Write(database(12), nil)
+	whole := Write(newTestDatabase(12), nil)
 	random, refused := rand.New(rand.NewPCG(1, 2)), 0
 	for range 2000 {
 		file := slices.Clone(whole[:len(whole)-sha256.Size])
 		for range 3 {
 			file[random.IntN(len(file)/pageSize)*pageSize+random.IntN(80)] = byte(random.Uint32())
 		}
-		if _, err := changes(file); err != nil {
+		if _, err := readChanges(file); err != nil {
 			refused++
 		}
 	}

@@ -53,7 +53,7 @@ const (
 	bucketSize                     = 16 // size of a bucket header: its root page and sequence number
 
 	branchPage, leafPage, headerPage, freelistPage = 0x01, 0x02, 0x04, 0x10
-	isBucket                                       = 0x01 // marks a leaf element that holds a bucket
+	bucketLeafFlag                                 = 0x01 // marks a leaf element that holds a bucket
 )
 
 // record is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
@@ -87,17 +87,17 @@ func (h fileHeader) checksum() uint64 {
 func writePages(buckets map[string][]record) []byte {
 	const freelist = 2 // the freelist page follows the two headers and is empty
 	w := &pageWriter{make([]byte, freelist*pageSize)}
-	w.node(freelistPage, nil)
+	w.writeNode(freelistPage, nil)
 	var roots []record
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		records := buckets[name]
 		slices.SortFunc(records, func(a, b record) int { return bytes.Compare(a.key, b.key) })
-		root := [2]uint64{w.tree(leafPage, records)}
-		roots = append(roots, record{key: []byte(name), value: encode(nil, root), flags: isBucket})
+		root := [2]uint64{w.writeTree(leafPage, records)}
+		roots = append(roots, record{key: []byte(name), value: encode(nil, root), flags: bucketLeafFlag})
 	}
 	header := fileHeader{Magic: magic, Version: formatVersion, PageSize: pageSize, Freelist: freelist}
-	header.Root = w.tree(leafPage, roots)
-	header.Pages = w.next()
+	header.Root = w.writeTree(leafPage, roots)
+	header.Pages = w.nextPageID()
 	for id := range uint64(2) {
 		header.Transaction = id + 1
 		header.Checksum = header.checksum()
@@ -109,30 +109,30 @@ func writePages(buckets map[string][]record) []byte {
 // pageWriter appends nodes to a file.
 type pageWriter struct{ file []byte }
 
-func (w *pageWriter) next() uint64 { return uint64(len(w.file) / pageSize) }
+func (w *pageWriter) nextPageID() uint64 { return uint64(len(w.file) / pageSize) }
 
 // writeTree writes one level of a tree and all levels above it, and returns the root's page ID.
-func (w *pageWriter) tree(level uint16, records []record) uint64 {
-	const fewest = 2 // bbolt requires at least this many records in a non-root node
+func (w *pageWriter) writeTree(level uint16, records []record) uint64 {
+	const minRecords = 2 // bbolt requires at least this many records in a non-root node
 	var children []record
 	first, size := 0, pageHeaderSize
 	for i := range records {
-		if size+records[i].size() > pageSize && i-first >= fewest && len(records)-i >= fewest {
-			children = append(children, record{key: records[first].key, child: w.node(level, records[first:i])})
+		if size+records[i].size() > pageSize && i-first >= minRecords && len(records)-i >= minRecords {
+			children = append(children, record{key: records[first].key, child: w.writeNode(level, records[first:i])})
 			first, size = i, pageHeaderSize
 		}
 		size += records[i].size()
 	}
-	last := w.node(level, records[first:])
+	last := w.writeNode(level, records[first:])
 	if children == nil {
 		return last
 	}
-	return w.tree(branchPage, append(children, record{key: records[first].key, child: last}))
+	return w.writeTree(branchPage, append(children, record{key: records[first].key, child: last}))
 }
 
 // writeNode writes a node and returns its page ID.
-func (w *pageWriter) node(level uint16, records []record) uint64 {
-	id, size := w.next(), pageHeaderSize
+func (w *pageWriter) writeNode(level uint16, records []record) uint64 {
+	id, size := w.nextPageID(), pageHeaderSize
 	for i := range records {
 		size += records[i].size()
 	}
@@ -157,54 +157,54 @@ func (w *pageWriter) node(level uint16, records []record) uint64 {
 // Sanity limits for files being read. They are set far above anything etcd writes; its values are at most 1.5 MiB by
 // default.
 const (
-	smallestPage, largestPage = 1 << 10, 1 << 16
-	largestNode               = 64 << 20
-	deepestTree               = 32
+	minPageSize, maxPageSize = 1 << 10, 1 << 16
+	maxNodeSize              = 64 << 20
+	maxTreeDepth             = 32
 )
 
 // pageReader reads the trees of an untrusted bbolt file.
 type pageReader struct {
-	file   io.ReaderAt
-	header fileHeader
-	left   uint64 // pages that may still be read; in a valid file each page belongs to one node
+	file       io.ReaderAt
+	header     fileHeader
+	pageBudget uint64 // pages that may still be read; in a valid file each page belongs to one node
 }
 
 // openPages reads the newer of the file's two valid headers. A power loss may have damaged one of them.
 func openPages(file io.ReaderAt, size int64) (*pageReader, error) {
 	r := &pageReader{file: file}
-	for at := int64(0); at <= largestPage; at = max(2*at, smallestPage) {
+	for at := int64(0); at <= maxPageSize; at = max(2*at, minPageSize) {
 		b := make([]byte, fileHeaderSize)
 		if _, err := file.ReadAt(b, at+pageHeaderSize); err != nil {
 			break
 		}
 		h := decode[fileHeader](b)
 		valid := h.Magic == magic && h.Version == formatVersion && h.Checksum == h.checksum() &&
-			h.PageSize >= smallestPage && h.PageSize <= largestPage && (at == 0 || at == int64(h.PageSize))
+			h.PageSize >= minPageSize && h.PageSize <= maxPageSize && (at == 0 || at == int64(h.PageSize))
 		if valid && (r.header.Magic == 0 || h.PageSize == r.header.PageSize && h.Transaction > r.header.Transaction) {
 			r.header = h
 		}
 	}
 	if r.header.Magic == 0 {
-		return nil, damaged("it has no valid header")
+		return nil, damagedError("it has no valid header")
 	}
 	if has := uint64(size) / uint64(r.header.PageSize); has < r.header.Pages {
 		return nil, fmt.Errorf("the etcd snapshot is cut off: the file has %d of its %d pages", has, r.header.Pages)
 	}
-	r.left = r.header.Pages
+	r.pageBudget = r.header.Pages
 	return r, nil
 }
 
-func damaged(format string, args ...any) error {
+func damagedError(format string, args ...any) error {
 	return fmt.Errorf("the etcd snapshot is damaged: "+format, args...)
 }
 
 var errNoBucket = errors.New("the file is a bbolt database, but not an etcd snapshot: it has no bucket")
 
 // walkBucket calls fn for each record in a bucket, in key order.
-func (r *pageReader) bucket(name string, fn func(record) error) error {
+func (r *pageReader) walkBucket(name string, fn func(record) error) error {
 	var bucket []byte
-	err := r.tree(r.header.Root, 0, func(found record) error {
-		if found.flags&isBucket != 0 && string(found.key) == name {
+	err := r.walkTree(r.header.Root, 0, func(found record) error {
+		if found.flags&bucketLeafFlag != 0 && string(found.key) == name {
 			bucket = found.value
 		}
 		return nil
@@ -215,33 +215,33 @@ func (r *pageReader) bucket(name string, fn func(record) error) error {
 	case len(bucket) < bucketSize:
 		return fmt.Errorf("%w %q", errNoBucket, name)
 	case decode[uint64](bucket) != 0:
-		return r.tree(decode[uint64](bucket), 0, fn)
+		return r.walkTree(decode[uint64](bucket), 0, fn)
 	}
-	_, err = visit(bucket[bucketSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
+	_, err = visitNode(bucket[bucketSize:], r.header.Root, fn) // a small bucket is stored inline in its own record
 	return err
 }
 
 // walkTree calls fn for each record in the leaves under a node.
-func (r *pageReader) tree(id uint64, depth int, fn func(record) error) error {
-	if depth > deepestTree {
-		return damaged("page %d lies deeper than in any real tree", id)
+func (r *pageReader) walkTree(id uint64, depth int, fn func(record) error) error {
+	if depth > maxTreeDepth {
+		return damagedError("page %d lies deeper than in any real tree", id)
 	}
-	node, err := r.node(id)
+	node, err := r.readNode(id)
 	if err != nil {
 		return err
 	}
-	children, err := visit(node, id, fn)
+	children, err := visitNode(node, id, fn)
 	for i := 0; err == nil && i < len(children); i++ {
-		err = r.tree(children[i], depth+1, fn)
+		err = r.walkTree(children[i], depth+1, fn)
 	}
 	return err
 }
 
 // readNode reads the pages of a node.
-func (r *pageReader) node(id uint64) ([]byte, error) {
+func (r *pageReader) readNode(id uint64) ([]byte, error) {
 	size := uint64(r.header.PageSize)
 	if id >= r.header.Pages {
-		return nil, damaged("it refers to page %d, and has %d pages", id, r.header.Pages)
+		return nil, damagedError("it refers to page %d, and has %d pages", id, r.header.Pages)
 	}
 	node := make([]byte, size)
 	if _, err := r.file.ReadAt(node, int64(id*size)); err != nil {
@@ -250,12 +250,12 @@ func (r *pageReader) node(id uint64) ([]byte, error) {
 	h := decode[pageHeader](node)
 	pages := uint64(h.Overflow) + 1
 	switch {
-	case h.ID != id, id+pages > r.header.Pages, pages*size > largestNode:
-		return nil, damaged("page %d has a wrong header", id)
-	case pages > r.left:
-		return nil, damaged("it uses some pages more than once")
+	case h.ID != id, id+pages > r.header.Pages, pages*size > maxNodeSize:
+		return nil, damagedError("page %d has a wrong header", id)
+	case pages > r.pageBudget:
+		return nil, damagedError("it uses some pages more than once")
 	}
-	r.left -= pages
+	r.pageBudget -= pages
 	node = append(node, make([]byte, (pages-1)*size)...)
 	if pages > 1 {
 		if _, err := r.file.ReadAt(node[size:], int64((id+1)*size)); err != nil {
@@ -266,11 +266,11 @@ func (r *pageReader) node(id uint64) ([]byte, error) {
 }
 
 // visitNode calls fn for each record if the node is a leaf, and returns its children if it is a branch.
-func visit(node []byte, id uint64, fn func(record) error) (children []uint64, err error) {
+func visitNode(node []byte, id uint64, fn func(record) error) (children []uint64, err error) {
 	h := decode[pageHeader](node)
 	free := uint64(pageHeaderSize + int(h.Count)*elementSize) // the lowest offset at which the next key may start, since records must not overlap
 	if h.Type != branchPage && h.Type != leafPage || free > uint64(len(node)) {
-		return nil, damaged("page %d has a wrong header", id)
+		return nil, damagedError("page %d has a wrong header", id)
 	}
 	for i := range uint64(h.Count) {
 		at := pageHeaderSize + i*elementSize
@@ -283,7 +283,7 @@ func visit(node []byte, id uint64, fn func(record) error) (children []uint64, er
 		value := key + uint64(e.KeySize)
 		end := value + uint64(e.ValueSize)
 		if key < free || end > uint64(len(node)) {
-			return nil, damaged("a record of page %d lies outside its place", id)
+			return nil, damagedError("a record of page %d lies outside its place", id)
 		}
 		free = end
 		if err := fn(record{key: node[key:value], value: node[value:end], flags: e.Flags}); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // IsDatabase reports whether a file starts with bbolt's magic number.
-func Is(file io.ReaderAt) bool {
+func IsDatabase(file io.ReaderAt) bool {
 	var b [4]byte
 	n, _ := file.ReadAt(b[:], pageHeaderSize) // a short read means that the file is not a database
 	return n == len(b) && binary.LittleEndian.Uint32(b[:]) == magic
@@ -37,10 +37,10 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 		return err
 	}
 	var before []byte
-	return pages.bucket("key", func(r record) error {
+	return pages.walkBucket("key", func(r record) error {
 		deleted := len(r.key) == revisionSize+1 && r.key[revisionSize] == tombstone
 		if len(r.key) != revisionSize && !deleted || bytes.Compare(r.key, before) <= 0 {
-			return damaged("its revisions are out of order")
+			return damagedError("its revisions are out of order")
 		}
 		before = r.key
 		c := Change{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
@@ -48,7 +48,7 @@ func Read(file io.ReaderAt, size int64, fn func(Change) error) error {
 		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision writes an empty record
 			return nil
 		case !c.decode(r.value):
-			return damaged("revision %d cannot be read", c.Revision)
+			return damagedError("revision %d cannot be read", c.Revision)
 		}
 		return fn(c)
 	})
@@ -62,7 +62,7 @@ func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
 		return false, err
 	}
 	enabled := false
-	err = pages.bucket("auth", func(r record) error {
+	err = pages.walkBucket("auth", func(r record) error {
 		if string(r.key) == "authEnabled" {
 			enabled = bytes.Equal(r.value, []byte{1})
 		}
@@ -93,7 +93,7 @@ func checkHash(file io.ReaderAt, size int64) error {
 		return err
 	}
 	if !bytes.Equal(found.Sum(nil), saved) {
-		return damaged("its content does not match the SHA-256 at its end")
+		return damagedError("its content does not match the SHA-256 at its end")
 	}
 	return nil
 }

@@ -35,9 +35,9 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 	}
 	c := db.Contents()
 	buckets := map[string][]record{
-		"key":  versions(c.Store, convert),
-		"meta": meta(c, db.Version()),
-		"auth": {named("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
+		"key":  keyRecords(c.Store, convert),
+		"meta": metaRecords(c, db.Version()),
+		"auth": {namedRecord("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
 	}
 	for _, name := range []string{"alarm", "authRoles", "authUsers", "cluster", "lease", "members", "members_removed"} {
 		buckets[name] = nil
@@ -46,17 +46,17 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		buckets[bucket] = append(buckets[bucket], record{key: key, value: value})
 	}
 	for _, a := range c.Alarms {
-		put("alarm", message{}.number(1, int64(a.MemberID)).number(2, int64(a.Alarm)), nil)
+		put("alarm", protoMessage{}.appendInt(1, int64(a.MemberID)).appendInt(2, int64(a.Alarm)), nil)
 	}
 	if c.ClusterVersion != "" {
 		put("cluster", []byte("clusterVersion"), []byte(c.ClusterVersion))
 	}
 	for _, l := range c.Store.Leases() {
-		put("lease", bigEndian(uint64(l.ID)), message{}.number(1, l.ID).number(2, l.TTL))
+		put("lease", bigEndian(uint64(l.ID)), protoMessage{}.appendInt(1, l.ID).appendInt(2, l.TTL))
 	}
 	for _, m := range c.Members {
 		put("members", strconv.AppendUint(nil, m.ID, 16),
-			asJSON(member{m.ID, m.PeerURLs, m.IsLearner, m.Name, m.ClientURLs}))
+			asJSON(storedMember{m.ID, m.PeerURLs, m.IsLearner, m.Name, m.ClientURLs}))
 	}
 	for _, id := range c.Removed {
 		put("members_removed", strconv.AppendUint(nil, id, 16), []byte("removed"))
@@ -67,7 +67,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 }
 
 // storedMember is the JSON form in which etcd stores a member.
-type member struct {
+type storedMember struct {
 	ID         uint64   `json:"id"`
 	PeerURLs   []string `json:"peerURLs"`
 	IsLearner  bool     `json:"isLearner,omitempty"`
@@ -97,18 +97,18 @@ const (
 )
 
 // keyRecords returns the records of the "key" bucket.
-func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
+func keyRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
 		if sub++; kv.ModRevision != main {
 			main, sub = kv.ModRevision, 0
 		}
-		key, value := revisionKey(main, sub), message{}.bytes(fieldKey, kv.Key)
+		key, value := revisionKey(main, sub), protoMessage{}.appendBytes(fieldKey, kv.Key)
 		if kv.Version == 0 {
 			key = append(key, tombstone)
 		} else {
-			value = value.number(fieldCreateRevision, kv.CreateRevision).number(fieldModRevision, kv.ModRevision).
-				number(fieldVersion, kv.Version).bytes(fieldValue, convert(kv.Value)).number(fieldLease, kv.Lease)
+			value = value.appendInt(fieldCreateRevision, kv.CreateRevision).appendInt(fieldModRevision, kv.ModRevision).
+				appendInt(fieldVersion, kv.Version).appendBytes(fieldValue, convert(kv.Value)).appendInt(fieldLease, kv.Lease)
 		}
 		records = append(records, record{key: key, value: value})
 	})
@@ -116,24 +116,24 @@ func versions(store *mvcc.Snapshot, convert func([]byte) []byte) (records []reco
 }
 
 // metaRecords returns the records of the "meta" bucket for the given etcd version.
-func meta(c *raft.Contents, version string) []record {
-	records := []record{named("consistent_index", bigEndian(c.Index))}
+func metaRecords(c *raft.Contents, version string) []record {
+	records := []record{namedRecord("consistent_index", bigEndian(c.Index))}
 	if compacted := c.Store.CompactRevision(); compacted > 0 {
 		at := revisionKey(compacted, 0)
-		records = append(records, named("scheduledCompactRev", at), named("finishedCompactRev", at))
+		records = append(records, namedRecord("scheduledCompactRev", at), namedRecord("finishedCompactRev", at))
 	}
 	if version >= "3.5" {
 		// etcd v3.6 writes auto_leave even if it is false.
 		confState := &raftpb.ConfState{Voters: c.ConfState.GetVoters(), Learners: c.ConfState.GetLearners(), AutoLeave: new(false)}
-		records = append(records, named("term", bigEndian(c.Term)), named("confState", asJSON(confState)))
+		records = append(records, namedRecord("term", bigEndian(c.Term)), namedRecord("confState", asJSON(confState)))
 	}
 	if version >= "3.6" {
-		records = append(records, named("storageVersion", []byte(version)))
+		records = append(records, namedRecord("storageVersion", []byte(version)))
 	}
 	return records
 }
 
-func named(key string, value []byte) record { return record{key: []byte(key), value: value} }
+func namedRecord(key string, value []byte) record { return record{key: []byte(key), value: value} }
 
 func bigEndian(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
@@ -144,16 +144,16 @@ func asJSON(value any) []byte {
 }
 
 // protoMessage is a protobuf message under construction. Empty and zero fields are omitted.
-type message []byte
+type protoMessage []byte
 
-func (m message) number(field protowire.Number, n int64) message {
+func (m protoMessage) appendInt(field protowire.Number, n int64) protoMessage {
 	if n == 0 {
 		return m
 	}
 	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), uint64(n))
 }
 
-func (m message) bytes(field protowire.Number, b []byte) message {
+func (m protoMessage) appendBytes(field protowire.Number, b []byte) protoMessage {
 	if len(b) == 0 {
 		return m
 	}

@@ -37,20 +37,20 @@ func ID(id uint64) string { return strconv.FormatUint(id, 16) }
 // String formats the line for the member's etcd version. It returns "" if that version had no such line.
 func (l *Line) String() string {
 	if l.Minor < 5 {
-		return l.capnslog()
+		return l.formatCapnslog()
 	}
-	return l.zap()
+	return l.formatZap()
 }
 
 // formatZap formats the line as zap JSON.
-func (l *Line) zap() string {
+func (l *Line) formatZap() string {
 	var b strings.Builder
 	b.WriteByte('{')
 	pair := func(name string, value any) {
 		if b.Len() > 1 {
 			b.WriteByte(',')
 		}
-		b.WriteString(encoded(name) + ":" + encoded(value))
+		b.WriteString(encodeJSON(name) + ":" + encodeJSON(value))
 	}
 	pair("level", l.Level)
 	pair("ts", l.At.UTC().Format("2006-01-02T15:04:05.000000Z"))
@@ -72,7 +72,7 @@ func (l *Line) zap() string {
 
 func (l *Line) fromRaft() bool { return strings.HasPrefix(l.Caller, "v3@") }
 
-func encoded(value any) string {
+func encodeJSON(value any) string {
 	if d, ok := value.(time.Duration); ok {
 		value = d.String()
 	}
@@ -85,7 +85,7 @@ func encoded(value any) string {
 
 // formatCapnslog formats the line as v3.4 and earlier did: 2018-11-07 06:43:05.123456 I | rafthttp: peer 8e9e became
 // active.
-func (l *Line) capnslog() string {
+func (l *Line) formatCapnslog() string {
 	if l.fromRaft() {
 		if l.Minor == 4 { // in v3.4 the raft library had its own logger
 			return fmt.Sprintf("raft%s %s: %s", l.At.UTC().Format("2006/01/02 15:04:05"), strings.ToUpper(l.Level), l.Message)
@@ -93,9 +93,9 @@ func (l *Line) capnslog() string {
 		if strings.Contains(l.Message, "switched to configuration") { // this message was added with joint configurations in v3.4
 			return ""
 		}
-		return l.headed(l.Level, "raft", l.Message)
+		return l.withCapnslogPrefix(l.Level, "raft", l.Message)
 	}
-	text := oldTexts[l.Message]
+	text := capnslogTemplates[l.Message]
 	if text == "" {
 		return ""
 	}
@@ -107,10 +107,10 @@ func (l *Line) capnslog() string {
 		level, text = "notice", rest
 	}
 	unit, text, _ := strings.Cut(text, ": ")
-	return l.headed(level, unit, text)
+	return l.withCapnslogPrefix(level, unit, text)
 }
 
-func (l *Line) headed(level, unit, text string) string {
+func (l *Line) withCapnslogPrefix(level, unit, text string) string {
 	if l.Journal {
 		return text
 	}

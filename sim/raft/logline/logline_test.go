@@ -9,7 +9,7 @@ import (
 
 // The same line is zap JSON from v3.5 on and capnslog text in earlier versions. Under systemd, the journal adds the
 // time and program name.
-func TestLinesAreWordedAsTheReleaseDoes(t *testing.T) {
+func TestLineFormatDependsOnEtcdVersion(t *testing.T) {
 	active := Line{At: time.Date(2026, 1, 1, 0, 0, 1, 5000, time.UTC), Minor: 6, Level: "info",
 		Caller: "rafthttp/peer_status.go:53", Message: "peer became active", Fields: []any{"peer-id", ID(0x8e9e)}}
 	require.Equal(t, `{"level":"info","ts":"2026-01-01T00:00:01.000005Z","caller":"rafthttp/peer_status.go:53",`+

@@ -2,7 +2,7 @@ package logline
 
 // capnslogTemplates maps current messages to their form in v3.4 and earlier (--logger=capnslog). Each template has an
 // optional level override, the package name, and the text with field names in braces.
-var oldTexts = map[string]string{
+var capnslogTemplates = map[string]string{
 	"peer became active":  "rafthttp: peer {peer-id} became active",
 	"added remote peer":   "rafthttp: added peer {remote-peer-id}",
 	"stopped remote peer": "rafthttp: stopped peer {remote-peer-id}",

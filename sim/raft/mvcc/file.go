@@ -12,97 +12,97 @@ import (
 // leaves that grow one version at a time split when full and stay half empty, and a large value is copied along with
 // its neighbors until a new leaf is started. It leaves out a second level of branch pages and the location of the pages
 // that a compaction frees.
-type file struct {
-	leaf    []int32 // sizes of the elements in the last leaf
-	grown   bool    // the last leaf has uncommitted versions
-	open    bool    // there are uncommitted changes
-	at      run     // the pages of the last leaf
-	branch  run     // the branch page, once there are several leaves
-	root    run
-	leaves  int64 // number of pages in all leaves except the last
-	free    []run // free page runs, sorted by position
-	pending []run // pages replaced by the last commit, to be freed by the next
-	end     int64 // file size in pages; it shrinks only through defragmentation
+type fileModel struct {
+	lastLeaf      []int32 // sizes of the elements in the last leaf
+	leafDirty     bool    // the last leaf has uncommitted versions
+	dirty         bool    // there are uncommitted changes
+	lastLeafPages pageRun // the pages of the last leaf
+	branch        pageRun // the branch page, once there are several leaves
+	root          pageRun
+	leaves        int64     // number of pages in all leaves except the last
+	free          []pageRun // free page runs, sorted by position
+	pending       []pageRun // pages replaced by the last commit, to be freed by the next
+	totalPages    int64     // file size in pages; it shrinks only through defragmentation
 }
 
 // pageRun is a range of consecutive pages.
-type run struct{ first, pages int64 }
+type pageRun struct{ first, pages int64 }
 
 // Constants from bbolt (internal/common/page.go, bucket.go): the sizes of a page, a page header and an element header,
 // and the minimum number of elements in a leaf. etcd sets the leaf fill to 90% (backend/batch_tx.go), and its keys are
 // 17 bytes for a version and 18 for a tombstone (mvcc/revision.go).
 const (
-	filePage      = 4 << 10
-	leafHeader    = 16
-	elementHeader = 16
-	minElements   = 2
-	leafFill      = filePage * 9 / 10
-	revisionKey   = 17
-	maxInline     = filePage / 4 // a smaller bucket is stored inline in the root page
+	filePageSize    = 4 << 10
+	leafHeader      = 16
+	elementHeader   = 16
+	minElements     = 2
+	leafFill        = filePageSize * 9 / 10
+	revisionKeySize = 17
+	maxInline       = filePageSize / 4 // a smaller bucket is stored inline in the root page
 	// compactionBatch is the number of versions that a compaction deletes per commit
 	// (--experimental-compaction-batch-limit).
 	compactionBatch = 1000
 )
 
 // newFileModel returns an empty file: two meta pages, one free page, the root and the root's previous copy.
-func newFile() file {
-	return file{free: []run{{2, 1}}, root: run{3, 1}, pending: []run{{4, 1}}, end: 5}
+func newFileModel() fileModel {
+	return fileModel{free: []pageRun{{2, 1}}, root: pageRun{3, 1}, pending: []pageRun{{4, 1}}, totalPages: 5}
 }
 
-func (f *file) clone() file {
+func (f *fileModel) clone() fileModel {
 	c := *f
-	c.leaf, c.free, c.pending = slices.Clone(f.leaf), slices.Clone(f.free), slices.Clone(f.pending)
+	c.lastLeaf, c.free, c.pending = slices.Clone(f.lastLeaf), slices.Clone(f.free), slices.Clone(f.pending)
 	return c
 }
 
-func pagesFor(size int64) int64 { return (size + filePage - 1) / filePage }
+func pagesFor(size int64) int64 { return (size + filePageSize - 1) / filePageSize }
 
 // add adds a version of the given element size, to be written by the next commit.
-func (f *file) add(size int64) {
-	f.leaf = append(f.leaf, int32(size))
-	f.grown, f.open = true, true
+func (f *fileModel) add(size int64) {
+	f.lastLeaf = append(f.lastLeaf, int32(size))
+	f.leafDirty, f.dirty = true, true
 }
 
 // commit writes any uncommitted changes.
-func (f *file) commit() {
-	if !f.open {
+func (f *fileModel) commit() {
+	if !f.dirty {
 		return
 	}
-	f.release()
-	if f.grown {
+	f.freePending()
+	if f.leafDirty {
 		f.writeLeaf()
 	}
-	f.drop(f.root)
-	f.root = f.take(1)
-	f.grown, f.open = false, false
+	f.retire(f.root)
+	f.root = f.allocate(1)
+	f.leafDirty, f.dirty = false, false
 }
 
-func (f *file) writeLeaf() {
-	f.drop(f.at)
+func (f *fileModel) writeLeaf() {
+	f.retire(f.lastLeafPages)
 	size := int64(leafHeader)
-	for _, n := range f.leaf {
+	for _, n := range f.lastLeaf {
 		size += int64(n)
 	}
-	rest := f.leaf
-	for len(rest) > 2*minElements && size >= filePage {
-		n, full := firstLeaf(rest)
-		f.leaves += f.take(pagesFor(full)).pages
+	rest := f.lastLeaf
+	for len(rest) > 2*minElements && size >= filePageSize {
+		n, full := splitLeaf(rest)
+		f.leaves += f.allocate(pagesFor(full)).pages
 		rest, size = rest[n:], size-full+leafHeader
 	}
-	f.leaf = append(f.leaf[:0], rest...)
-	f.at = run{}
+	f.lastLeaf = append(f.lastLeaf[:0], rest...)
+	f.lastLeafPages = pageRun{}
 	if f.leaves > 0 || size > maxInline {
-		f.at = f.take(pagesFor(size))
+		f.lastLeafPages = f.allocate(pagesFor(size))
 	}
 	if f.leaves > 0 {
-		f.drop(f.branch)
-		f.branch = f.take(1)
+		f.retire(f.branch)
+		f.branch = f.allocate(1)
 	}
 }
 
 // splitLeaf returns the number of elements, and their size, that go into the first part when an oversized leaf is
 // split.
-func firstLeaf(elements []int32) (n int, size int64) {
+func splitLeaf(elements []int32) (n int, size int64) {
 	size = leafHeader
 	for n < len(elements)-minElements-1 && (n < minElements || size+int64(elements[n]) <= leafFill) {
 		size += int64(elements[n])
@@ -111,30 +111,30 @@ func firstLeaf(elements []int32) (n int, size int64) {
 	return n, size
 }
 
-func (f *file) drop(r run) {
+func (f *fileModel) retire(r pageRun) {
 	if r.pages > 0 {
 		f.pending = append(f.pending, r)
 	}
 }
 
 // allocate returns the first free run of the given number of pages, growing the file if there is none.
-func (f *file) take(pages int64) run {
+func (f *fileModel) allocate(pages int64) pageRun {
 	for i, r := range f.free {
 		if r.pages < pages {
 			continue
 		}
-		f.free[i] = run{r.first + pages, r.pages - pages}
+		f.free[i] = pageRun{r.first + pages, r.pages - pages}
 		if r.pages == pages {
 			f.free = slices.Delete(f.free, i, i+1)
 		}
-		return run{r.first, pages}
+		return pageRun{r.first, pages}
 	}
-	f.end += pages
-	return run{f.end - pages, pages}
+	f.totalPages += pages
+	return pageRun{f.totalPages - pages, pages}
 }
 
 // freePending frees the pages replaced by the last commit and merges adjacent runs.
-func (f *file) release() {
+func (f *fileModel) freePending() {
 	for _, r := range f.pending {
 		i := 0
 		for i < len(f.free) && f.free[i].first < r.first {
@@ -154,8 +154,8 @@ func (f *file) release() {
 }
 
 // inUse returns the number of pages that are not free.
-func (f *file) inUse() int64 {
-	n := f.end
+func (f *fileModel) inUse() int64 {
+	n := f.totalPages
 	for _, r := range f.free {
 		n -= r.pages
 	}
@@ -166,85 +166,85 @@ func (f *file) inUse() int64 {
 // it, and gone is the number of versions removed. Leaves keep their fill ratio because neighbors are merged, and each
 // is rewritten before its old copy is freed. The location of the freed pages is unknown, so they are counted as one run
 // at the end of the file.
-func (f *file) compact(left, held int64, gone int) {
-	f.open = true // a compaction always writes its progress marker
+func (f *fileModel) compact(left, held int64, gone int) {
+	f.dirty = true // a compaction always writes its progress marker
 	defer f.commit()
 	if gone == 0 || held <= 0 {
 		return
 	}
-	f.release()
+	f.freePending()
 	kept := f.leaves * left / held
 	copied := kept
 	if gone > compactionBatch {
 		copied = kept * compactionBatch / int64(gone)
 	}
-	f.take(copied)
-	unused := f.end - f.inUse() + copied + f.leaves - kept
+	f.allocate(copied)
+	unused := f.totalPages - f.inUse() + copied + f.leaves - kept
 	f.leaves = kept
-	f.root, f.branch, f.at.first = run{2, 1}, run{3, min(kept, 1)}, 4
-	f.free = append(f.free[:0], run{f.end - unused, unused})
+	f.root, f.branch, f.lastLeafPages.first = pageRun{2, 1}, pageRun{3, min(kept, 1)}, 4
+	f.free = append(f.free[:0], pageRun{f.totalPages - unused, unused})
 }
 
 // sizeTracker tracks the size of the database file and its contents.
-type sizes struct {
-	file file
-	held int64 // sum of leafShare over all versions
+type sizeTracker struct {
+	file         fileModel
+	versionBytes int64 // sum of leafShare over all versions
 }
 
-func (z *sizes) clone() sizes { return sizes{z.file.clone(), z.held} }
+func (z *sizeTracker) clone() sizeTracker { return sizeTracker{z.file.clone(), z.versionBytes} }
 
-func (z *sizes) add(kv *KeyValue) {
+func (z *sizeTracker) add(kv *KeyValue) {
 	size := elementSize(kv)
 	z.file.add(size)
-	z.held += leafShare(size)
+	z.versionBytes += leafShare(size)
 }
 
 // elementSize returns the number of bytes that a version occupies in a leaf (api/mvccpb/kv.proto, v3.6).
 func elementSize(kv *KeyValue) int64 {
-	size := elementHeader + revisionKey + field(int64(len(kv.Key)))
+	size := elementHeader + revisionKeySize + bytesFieldSize(int64(len(kv.Key)))
 	if kv.Version == 0 { // a tombstone stores only the key, under a revision with a marker byte
 		return size + 1
 	}
-	size += number(kv.CreateRevision) + number(kv.ModRevision) + number(kv.Version)
+	size += varintFieldSize(kv.CreateRevision) + varintFieldSize(kv.ModRevision) + varintFieldSize(kv.Version)
 	if value := int64(len(kv.Value)) + int64(kv.unstored); value > 0 {
-		size += field(value)
+		size += bytesFieldSize(value)
 	}
 	if kv.Lease != 0 {
-		size += number(kv.Lease)
+		size += varintFieldSize(kv.Lease)
 	}
 	return size
 }
 
 // varintFieldSize and bytesFieldSize return the encoded size of a protobuf field, including its tag.
-func number(n int64) int64   { return 1 + int64(bits.Len64(uint64(n)|1)+6)/7 }
-func field(size int64) int64 { return number(size) + size }
+func varintFieldSize(n int64) int64   { return 1 + int64(bits.Len64(uint64(n)|1)+6)/7 }
+func bytesFieldSize(size int64) int64 { return varintFieldSize(size) + size }
 
 // leafShare returns the file space attributable to a version of the given size, assuming that its neighbors are the
 // same size.
 func leafShare(size int64) int64 {
-	n := min((leafFill-leafHeader)/size, (filePage-leafHeader-1)/size-minElements)
+	n := min((leafFill-leafHeader)/size, (filePageSize-leafHeader-1)/size-minElements)
 	n = max(n, minElements)
-	return pagesFor(leafHeader+n*size) * filePage / n
+	return pagesFor(leafHeader+n*size) * filePageSize / n
 }
 
 // Size returns the size of the database file in bytes.
-func (s *Store) Size() int64 { return s.size.file.end * filePage }
+func (s *Store) Size() int64 { return s.size.file.totalPages * filePageSize }
 
 // SizeInUse returns the number of bytes of the database file that are in use.
-func (s *Store) SizeInUse() int64 { return s.size.file.inUse() * filePage }
+func (s *Store) SizeInUse() int64 { return s.size.file.inUse() * filePageSize }
 
 // Touch records a change to something other than keys, such as an alarm, so that the next commit has something to
 // write.
-func (s *Store) Touch() { s.size.file.open = true }
+func (s *Store) Touch() { s.size.file.dirty = true }
 
 // Commit writes the changes since the last commit to the file. Size does not reflect them until then.
 func (s *Store) Commit() { s.size.file.commit() }
 
 // Defragment rewrites the file without its unused space.
-func (s *Store) Defragment() { s.size.file = s.history.written() }
+func (s *Store) Defragment() { s.size.file = s.history.defragmentedFile() }
 
 // defragmentedFile returns a new file that contains all versions in full leaves.
-func (h *history) written() file {
+func (h *history) defragmentedFile() fileModel {
 	var all []*KeyValue
 	h.rangeAt(span{}, 0).each(func(kv *KeyValue) bool {
 		all = append(all, kv)
@@ -254,16 +254,16 @@ func (h *history) written() file {
 		if c.prev != nil {
 			all = append(all, c.prev)
 		}
-		if c.deletes() {
+		if c.isDelete() {
 			all = append(all, c.kv)
 		}
 	})
 	slices.SortStableFunc(all, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
-	f := newFile()
+	f := newFileModel()
 	for _, kv := range all {
 		f.add(elementSize(kv))
 	}
 	f.commit()
-	f.release()
+	f.freePending()
 	return f
 }

@@ -9,7 +9,7 @@ import (
 
 // The expected sizes were reported by etcd 3.4.23 after the same sequence of etcdctl commands. A 2.5% tolerance is
 // allowed, because etcd's commits depend on timing.
-func TestFileGrowsAsEtcdsDoes(t *testing.T) {
+func TestFileSizeMatchesEtcd(t *testing.T) {
 	s := New()
 	put := func(key string, size int) {
 		txn := s.Write()

@@ -15,14 +15,14 @@ type change struct {
 }
 
 func (c *change) revision() int64 { return c.kv.ModRevision }
-func (c *change) deletes() bool   { return c.kv.Version == 0 }
+func (c *change) isDelete() bool  { return c.kv.Version == 0 }
 
 // freedBytes returns how many bytes of the database become unused when the change is compacted.
 func (c *change) freedBytes() (size int64) {
 	if c.prev != nil {
 		size = leafShare(elementSize(c.prev))
 	}
-	if c.deletes() {
+	if c.isDelete() {
 		size += leafShare(elementSize(c.kv))
 	}
 	return size
@@ -31,7 +31,7 @@ func (c *change) freedBytes() (size int64) {
 // event returns the watch event for the change, with the previous version of the key if withPrev is set.
 func (c *change) event(withPrev bool) Event {
 	e := Event{Kv: c.kv}
-	if c.deletes() {
+	if c.isDelete() {
 		e.Type = Delete
 	}
 	if withPrev {
@@ -50,10 +50,10 @@ const treeDegree = 32
 type history struct {
 	latest  *tree
 	changes []change // in revision order; append-only, so that snapshots can share the slice
-	shared  *Versions
+	shared  *SharedHistory
 }
 
-func newHistory(shared *Versions) *history {
+func newHistory(shared *SharedHistory) *history {
 	return &history{latest: btree.NewMap[string, *KeyValue](treeDegree), shared: shared}
 }
 
@@ -106,10 +106,10 @@ func (h *history) compact(revision int64) (freed int64, dropped int) {
 	return freed, dropped
 }
 
-// Versions deduplicates the versions and watch events of all stores in one simulation. Members apply the same log at
+// SharedHistory deduplicates the versions and watch events of all stores in one simulation. Members apply the same log at
 // nearly the same time, so each can reuse what the fastest one has allocated. No information passes between stores: a
 // store only gets back a value that is equal to the one it computed itself.
-type Versions struct {
+type SharedHistory struct {
 	recent [recentRevisions]recentChange // indexed by revision modulo recentRevisions
 }
 
@@ -124,11 +124,11 @@ type recentChange struct {
 // revisions per second, and healthy members are less than a second apart.
 const recentRevisions = 256
 
-// NewVersions returns an empty Versions for the members of one simulation.
-func NewVersions() *Versions { return &Versions{} }
+// NewSharedHistory returns an empty Versions for the members of one simulation.
+func NewSharedHistory() *SharedHistory { return &SharedHistory{} }
 
 // intern returns a version equal to kv: the one that another store has recently created, or else a new one.
-func (v *Versions) intern(kv, prev *KeyValue) *KeyValue {
+func (v *SharedHistory) intern(kv, prev *KeyValue) *KeyValue {
 	recent := &v.recent[kv.ModRevision%recentRevisions]
 	if sameVersion(recent.change.kv, kv) {
 		return recent.change.kv
@@ -142,7 +142,7 @@ func (v *Versions) intern(kv, prev *KeyValue) *KeyValue {
 }
 
 // events returns the watch events for a transaction with the single change c. All watchers share the slice.
-func (v *Versions) events(c *change, withPrev bool) []Event {
+func (v *SharedHistory) events(c *change, withPrev bool) []Event {
 	recent := &v.recent[c.revision()%recentRevisions]
 	if recent.change != *c {
 		*recent = recentChange{change: *c}

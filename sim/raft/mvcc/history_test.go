@@ -9,14 +9,14 @@ import (
 )
 
 // logEntry is one operation that the stores under test apply.
-type entry struct {
+type logEntry struct {
 	key     string
 	value   string // "" deletes the key
 	wide    bool   // first delete the key and all keys after it
 	compact bool   // instead of writing, compact all but the last two revisions
 }
 
-func (e entry) apply(s *Store) {
+func (e logEntry) apply(s *Store) {
 	if e.compact {
 		_ = s.Compact(s.Revision() - 2)
 		return
@@ -37,20 +37,20 @@ func (e entry) apply(s *Store) {
 // replica pairs a store that shares its history with an unshared twin, for comparison.
 type replica struct {
 	store, twin *Store
-	log         []entry
+	log         []logEntry
 	applied     int
 }
 
 // watchTranscript returns all events that a new watcher receives when it starts after the last compaction.
-func tale(s *Store) (text []string) {
+func watchTranscript(s *Store) (text []string) {
 	w := s.Watch(WatchOptions{Key: []byte{0}, End: []byte{0}, Start: s.CompactRevision() + 1, PrevKV: true,
 		Compacted: func(int64) {}, Deliver: func(events []Event) {
 			for _, e := range events {
 				was := "nothing"
 				if e.PrevKv != nil {
-					was = tell(e.PrevKv)
+					was = formatKV(e.PrevKv)
 				}
-				text = append(text, fmt.Sprint(e.Type, tell(e.Kv), was))
+				text = append(text, fmt.Sprint(e.Type, formatKV(e.Kv), was))
 			}
 		}})
 	s.Sync()
@@ -58,25 +58,25 @@ func tale(s *Store) (text []string) {
 	return text
 }
 
-func tell(kv *KeyValue) string {
+func formatKV(kv *KeyValue) string {
 	return fmt.Sprintf("%s=%s %d %d %d %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
 // readTranscript returns the results of Len, Get, Range and Each on the latest revision.
-func shelf(s *Store) (text []string) {
+func readTranscript(s *Store) (text []string) {
 	text = append(text, fmt.Sprint(s.Len()))
-	for _, key := range keys {
+	for _, key := range testKeys {
 		if kv := s.Get([]byte(key)); kv != nil {
-			text = append(text, tell(kv))
+			text = append(text, formatKV(kv))
 		}
 		kvs, count, _ := s.Range([]byte(key), []byte{0}, RangeOptions{Limit: 2})
 		text = append(text, fmt.Sprint(count))
 		for _, kv := range kvs {
-			text = append(text, tell(kv))
+			text = append(text, formatKV(kv))
 		}
 	}
-	s.Each(keys[0][:1], func(kv *KeyValue) bool {
-		text = append(text, tell(kv))
+	s.Each(testKeys[0][:1], func(kv *KeyValue) bool {
+		text = append(text, formatKV(kv))
 		return len(text)%3 > 0
 	})
 	return text
@@ -93,8 +93,8 @@ func (r *replica) check(t require.TestingT) {
 		require.NoError(t, err)
 		require.Equal(t, want, got, "at %d", at)
 	}
-	require.Equal(t, tale(r.twin), tale(r.store))
-	require.Equal(t, shelf(r.twin), shelf(r.store))
+	require.Equal(t, watchTranscript(r.twin), watchTranscript(r.store))
+	require.Equal(t, readTranscript(r.twin), readTranscript(r.store))
 	require.Equal(t, r.twin.Snapshot().Versions(), r.store.Snapshot().Versions())
 }
 
@@ -102,22 +102,22 @@ func (r *replica) check(t require.TestingT) {
 // diverge.
 func TestSharedHistoriesDoNotMix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		shared := NewVersions()
+		shared := NewSharedHistory()
 		members := make([]*replica, 3)
 		for i := range members {
-			members[i] = &replica{store: NewSharing(shared), twin: New()}
+			members[i] = &replica{store: NewShared(shared), twin: New()}
 		}
 		type saved struct {
 			store, twin *Snapshot
 			applied     int
-			log         []entry
+			log         []logEntry
 		}
 		var snapshots []saved
 		pick := func(t *rapid.T) *replica { return members[rapid.IntRange(0, 2).Draw(t, "member")] }
 		t.Repeat(map[string]func(*rapid.T){
 			"propose": func(t *rapid.T) { // append an entry to all members that have the same log
 				r := pick(t)
-				e := entry{rapid.SampledFrom(keys).Draw(t, "key"), rapid.StringMatching(`[ab]{0,20}`).Draw(t, "value"),
+				e := logEntry{rapid.SampledFrom(testKeys).Draw(t, "key"), rapid.StringMatching(`[ab]{0,20}`).Draw(t, "value"),
 					rapid.IntRange(0, 9).Draw(t, "wide") == 0, rapid.IntRange(0, 9).Draw(t, "compact") == 0}
 				log := append(r.log[:len(r.log):len(r.log)], e)
 				for _, other := range members {

@@ -2,22 +2,22 @@ package mvcc
 
 // EachChangeSince calls fn, in order, for each change after the given revision; complete is false if some of them were
 // compacted. A deletion has Version 0. It is for observers.
-func (s *Store) Since(revision int64, fn func(*KeyValue)) (complete bool) {
+func (s *Store) EachChangeSince(revision int64, fn func(*KeyValue)) (complete bool) {
 	s.history.each(revision+1, func(c *change) { fn(c.kv) })
 	return revision >= s.compacted
 }
 
 // SharesHistory reports whether the store has the same history as other up to the given revision, judging by the change
 // made at that revision. It is false after a restore of different data, even if that data has a higher revision.
-func (s *Store) Continues(other *Store, revision int64) bool {
+func (s *Store) SharesHistory(other *Store, revision int64) bool {
 	return s.revision >= revision && (revision <= 1 || sameVersion(s.changedAt(revision), other.changedAt(revision)))
 }
 
 // MissingRevisions returns how many of other's revisions this store does not have, counted from their last common
 // revision.
-func (s *Store) Lacks(other *Store) int64 {
+func (s *Store) MissingRevisions(other *Store) int64 {
 	common := min(s.revision, other.revision)
-	for common > 1 && !s.Continues(other, common) {
+	for common > 1 && !s.SharesHistory(other, common) {
 		common--
 	}
 	return other.revision - common

@@ -38,7 +38,7 @@ func (v rangeView) undo(c *change) {
 	if !seen {
 		past.kv = c.prev
 	}
-	past.existsNow = !c.deletes()
+	past.existsNow = !c.isDelete()
 	v.undone[key] = past
 }
 

@@ -10,7 +10,7 @@ type Snapshot struct {
 	history   *history
 	revision  int64
 	compacted int64
-	size      sizes
+	size      sizeTracker
 	leases    []Lease // the leases without their keys, which are recovered from the key versions
 }
 
@@ -25,7 +25,7 @@ func (s *Store) Snapshot() *Snapshot {
 }
 
 // Size returns the size of the snapshot's file in bytes.
-func (p *Snapshot) Size() int64 { return p.size.file.end * filePage }
+func (p *Snapshot) Size() int64 { return p.size.file.totalPages * filePageSize }
 
 // Revision returns the snapshot's revision.
 func (p *Snapshot) Revision() int64 { return p.revision }
@@ -40,7 +40,7 @@ func (p *Snapshot) Versions() int {
 		if c.prev != nil {
 			n++
 		}
-		if c.deletes() {
+		if c.isDelete() {
 			n++
 		}
 	})
@@ -69,7 +69,7 @@ func (p *Snapshot) Each(fn func(*KeyValue)) {
 
 // Store returns a new store with the content of the snapshot.
 func (p *Snapshot) Store() *Store {
-	s := NewSharing(p.history.shared)
+	s := NewShared(p.history.shared)
 	s.load(p)
 	return s
 }
@@ -84,7 +84,7 @@ func (s *Store) Restore(p *Snapshot) {
 func (s *Store) load(p *Snapshot) {
 	s.history = p.history.clone()
 	s.revision, s.compacted, s.size = p.revision, p.compacted, p.size.clone()
-	s.looked = nil
+	s.lastLookup = nil
 	s.leases.byID = map[int64]*Lease{}
 	for _, l := range p.leases {
 		s.Grant(l.ID, l.TTL)
@@ -113,12 +113,12 @@ func (p *Snapshot) Bumped(by int64, markCompacted bool) *Snapshot {
 }
 
 // SizeInUse returns the number of bytes of the snapshot's file that are in use.
-func (p *Snapshot) SizeInUse() int64 { return p.size.file.inUse() * filePage }
+func (p *Snapshot) SizeInUse() int64 { return p.size.file.inUse() * filePageSize }
 
 // Defragmented returns a copy of the snapshot whose file has no unused space.
 func (p *Snapshot) Defragmented() *Snapshot {
 	smaller := *p
 	smaller.history = p.history.clone()
-	smaller.size.file = smaller.history.written()
+	smaller.size.file = smaller.history.defragmentedFile()
 	return &smaller
 }

@@ -19,27 +19,27 @@ var ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 // etcd keeps all versions in one index instead. Separating them keeps the tree small, makes snapshots cheap (the tree
 // is copy-on-write and the history is append-only), and reduces compaction to truncating the history.
 type Store struct {
-	history   *history  // the changes at or after the compaction revision
-	pending   []change  // the changes of the transaction in progress
-	looked    *KeyValue // result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
-	revision  int64
-	compacted int64 // revision of the most recent compaction; 0 if there was none
-	size      sizes
-	leases    leases
-	hub       hub
-	writing   bool
-	txn       Txn // the transaction in progress
+	history    *history  // the changes at or after the compaction revision
+	pending    []change  // the changes of the transaction in progress
+	lastLookup *KeyValue // result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
+	revision   int64
+	compacted  int64 // revision of the most recent compaction; 0 if there was none
+	size       sizeTracker
+	leases     leases
+	hub        watchHub
+	writing    bool
+	txn        Txn // the transaction in progress
 }
 
 // New returns an empty store. As in etcd, its revision is 1.
-func New() *Store { return NewSharing(NewVersions()) }
+func New() *Store { return NewShared(NewSharedHistory()) }
 
 // NewShared is like New, for a member that shares its history memory with other members.
-func NewSharing(versions *Versions) *Store {
-	s := &Store{revision: 1, history: newHistory(versions), size: sizes{file: newFile()}}
+func NewShared(versions *SharedHistory) *Store {
+	s := &Store{revision: 1, history: newHistory(versions), size: sizeTracker{file: newFileModel()}}
 	s.leases.byID = map[int64]*Lease{}
 	s.hub.store = s
-	s.hub.exact = map[string]*group{}
+	s.hub.exact = map[string]*watcherGroup{}
 	return s
 }
 
@@ -56,10 +56,10 @@ func (s *Store) Len() int {
 
 // Get returns the latest version of a key, or nil if there is none.
 func (s *Store) Get(key []byte) *KeyValue {
-	if s.looked == nil || s.looked.Name() != view(key) {
-		s.looked = s.history.get(view(key))
+	if s.lastLookup == nil || s.lastLookup.Name() != unsafeString(key) {
+		s.lastLookup = s.history.get(unsafeString(key))
 	}
-	return s.looked
+	return s.lastLookup
 }
 
 // Each calls fn for the newest version of each key with the prefix, in order, until fn returns false.
@@ -91,7 +91,7 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 		return nil, 0, ErrCompacted
 	}
 	if o.Revision == 0 && len(end) == 0 {
-		kv := s.history.get(view(key))
+		kv := s.history.get(unsafeString(key))
 		switch {
 		case kv == nil:
 			return nil, 0, nil
@@ -100,7 +100,7 @@ func (s *Store) Range(key, end []byte, o RangeOptions) (kvs []*KeyValue, count i
 		}
 		return []*KeyValue{kv}, 1, nil
 	}
-	within := span{view(key), endOf(end)}
+	within := span{unsafeString(key), spanEnd(end)}
 	if len(end) == 0 {
 		within.end = within.start + "\x00"
 	}
@@ -133,8 +133,8 @@ func (s *Store) Compact(revision int64) error {
 	s.compacted = revision
 	s.Commit()
 	freed, gone := s.history.compact(revision)
-	s.size.file.compact(s.size.held-freed, s.size.held, gone)
-	s.size.held -= freed
+	s.size.file.compact(s.size.versionBytes-freed, s.size.versionBytes, gone)
+	s.size.versionBytes -= freed
 	return nil
 }
 
@@ -166,11 +166,11 @@ type span struct{ start, end string }
 func (r span) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
 
 // spanEnd converts a request's range end to a span's. etcd uses "\x00" for an unbounded range.
-func endOf(end []byte) string {
+func spanEnd(end []byte) string {
 	if len(end) == 1 && end[0] == 0 {
 		return ""
 	}
-	return view(end)
+	return unsafeString(end)
 }
 
 // prefixEnd returns the end of the span that contains all keys with the given prefix.
@@ -184,4 +184,4 @@ func prefixEnd(prefix string) string {
 }
 
 // unsafeString returns b as a string without copying. This is safe because bytes in the store never change.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

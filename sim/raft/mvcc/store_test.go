@@ -11,23 +11,23 @@ import (
 )
 
 // referenceModel is the simplest possible MVCC store: a full copy of the state at every revision.
-type model struct {
+type referenceModel struct {
 	states    []map[string]KeyValue // the state at each revision
 	compacted int64
 }
 
-func (m *model) now() int64 { return int64(len(m.states) - 1) }
+func (m *referenceModel) revision() int64 { return int64(len(m.states) - 1) }
 
-func (m *model) next() map[string]KeyValue {
+func (m *referenceModel) newRevision() map[string]KeyValue {
 	fresh := map[string]KeyValue{}
-	for k, v := range m.states[m.now()] {
+	for k, v := range m.states[m.revision()] {
 		fresh[k] = v
 	}
 	m.states = append(m.states, fresh)
 	return fresh
 }
 
-func (m *model) keys(revision int64, start, end string) (keys []string) {
+func (m *referenceModel) keys(revision int64, start, end string) (keys []string) {
 	for k := range m.states[revision] {
 		if k >= start && (end == "\x00" || k < end) || end == "" && k == start {
 			keys = append(keys, k)
@@ -37,22 +37,22 @@ func (m *model) keys(revision int64, start, end string) (keys []string) {
 	return keys
 }
 
-func (m *model) put(state map[string]KeyValue, key, value string) {
+func (m *referenceModel) put(state map[string]KeyValue, key, value string) {
 	old, had := state[key]
-	kv := *KeyValue{Key: []byte(key), ModRevision: m.now(), CreateRevision: m.now(), Version: 1}.With([]byte(value))
+	kv := *KeyValue{Key: []byte(key), ModRevision: m.revision(), CreateRevision: m.revision(), Version: 1}.WithValue([]byte(value))
 	if had {
 		kv.CreateRevision, kv.Version = old.CreateRevision, old.Version+1
 	}
 	state[key] = kv
 }
 
-var keys = []string{"a", "a/1", "a/2", "b", "b/1", "c"}
+var testKeys = []string{"a", "a/1", "a/2", "b", "b/1", "c"}
 
 // Under random puts, deletes and compactions, every range at every revision matches the reference model, sizes stay
 // consistent, snapshots do not change, and a watcher sees each change once, in order.
-func TestStoreIsAsTheModelRemembers(t *testing.T) {
+func TestStoreMatchesReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, m := New(), &model{states: []map[string]KeyValue{{}, {}}}
+		s, m := New(), &referenceModel{states: []map[string]KeyValue{{}, {}}}
 		seen := map[string]KeyValue{}
 		var last int64
 		late := false // the watcher was told that its start revision is compacted
@@ -73,10 +73,10 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 		}
 		w := watch(0)
 		var snapshots []*Snapshot
-		key := rapid.SampledFrom(keys)
+		key := rapid.SampledFrom(testKeys)
 		t.Repeat(map[string]func(*rapid.T){
 			"txn": func(t *rapid.T) {
-				txn, state := s.Write(), m.next()
+				txn, state := s.Write(), m.newRevision()
 				done := map[string]bool{}
 				for range rapid.IntRange(1, 3).Draw(t, "ops") {
 					k := key.Draw(t, "key")
@@ -92,24 +92,24 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 			},
 			"delete": func(t *rapid.T) {
 				start, end := key.Draw(t, "start"), rapid.SampledFrom([]string{"", "b", "\x00"}).Draw(t, "end")
-				gone := m.keys(m.now(), start, end)
+				gone := m.keys(m.revision(), start, end)
 				txn := s.Write()
 				require.Len(t, txn.DeleteRange([]byte(start), []byte(end)), len(gone))
 				txn.End()
 				if len(gone) > 0 {
-					state := m.next()
+					state := m.newRevision()
 					for _, k := range gone {
 						delete(state, k)
 					}
 				}
 			},
 			"compact": func(t *rapid.T) {
-				revision := rapid.Int64Range(1, m.now()+1).Draw(t, "revision")
+				revision := rapid.Int64Range(1, m.revision()+1).Draw(t, "revision")
 				err := s.Compact(revision)
 				switch {
 				case revision <= m.compacted:
 					require.Equal(t, ErrCompacted, err)
-				case revision > m.now():
+				case revision > m.revision():
 					require.Equal(t, ErrFutureRev, err)
 				default:
 					require.NoError(t, err)
@@ -121,10 +121,10 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 				s.Unwatch(w)
 				if late { // relist and watch from there, as a reflector does
 					clear(seen)
-					for _, k := range m.keys(m.now(), "a", "b") {
-						seen[k] = m.states[m.now()][k]
+					for _, k := range m.keys(m.revision(), "a", "b") {
+						seen[k] = m.states[m.revision()][k]
 					}
-					late, next = false, m.now()+1
+					late, next = false, m.revision()+1
 				}
 				w = watch(next)
 			},
@@ -132,19 +132,19 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 			"snapshot": func(*rapid.T) { snapshots = append(snapshots, s.Snapshot()) },
 			"restart":  func(*rapid.T) { s.Restore(s.Snapshot()) },
 			"": func(t *rapid.T) {
-				require.Equal(t, m.now(), s.Revision())
-				require.Equal(t, len(m.states[m.now()]), s.Len())
-				require.GreaterOrEqual(t, s.SizeInUse(), int64(4*filePage))
+				require.Equal(t, m.revision(), s.Revision())
+				require.Equal(t, len(m.states[m.revision()]), s.Len())
+				require.GreaterOrEqual(t, s.SizeInUse(), int64(4*filePageSize))
 				require.GreaterOrEqual(t, s.Size(), s.SizeInUse())
 				if w.Synced() && !late {
-					want := m.keys(m.now(), "a", "b")
+					want := m.keys(m.revision(), "a", "b")
 					require.Len(t, seen, len(want))
 					for _, k := range want {
-						was, is := m.states[m.now()][k], seen[k]
-						require.Equal(t, tell(&was), tell(&is))
+						was, is := m.states[m.revision()][k], seen[k]
+						require.Equal(t, formatKV(&was), formatKV(&is))
 					}
 				}
-				compare(t, s, m)
+				requireMatchesModel(t, s, m)
 			},
 		})
 		for _, snapshot := range snapshots {
@@ -152,17 +152,17 @@ func TestStoreIsAsTheModelRemembers(t *testing.T) {
 			old := *m
 			old.states = m.states[:snapshot.Revision()+1]
 			old.compacted = snapshot.compacted
-			compare(t, restored, &old)
+			requireMatchesModel(t, restored, &old)
 		}
 	})
 }
 
-func compare(t require.TestingT, s *Store, m *model) {
-	for revision := int64(1); revision <= m.now()+1; revision++ {
+func requireMatchesModel(t require.TestingT, s *Store, m *referenceModel) {
+	for revision := int64(1); revision <= m.revision()+1; revision++ {
 		for _, r := range [...][2]string{{"a", "\x00"}, {"a", "b"}, {"b", ""}} {
 			kvs, count, err := s.Range([]byte(r[0]), []byte(r[1]), RangeOptions{Revision: revision})
 			switch {
-			case revision > m.now():
+			case revision > m.revision():
 				require.Equal(t, ErrFutureRev, err)
 				continue
 			case revision < m.compacted:
@@ -175,7 +175,7 @@ func compare(t require.TestingT, s *Store, m *model) {
 			require.Len(t, kvs, len(want))
 			for i, k := range want {
 				kv := m.states[revision][k]
-				require.Equal(t, tell(&kv), tell(kvs[i]))
+				require.Equal(t, formatKV(&kv), formatKV(kvs[i]))
 			}
 			limited, count, err := s.Range([]byte(r[0]), []byte(r[1]), RangeOptions{Revision: revision, Limit: 1})
 			require.NoError(t, err)
@@ -185,7 +185,7 @@ func compare(t require.TestingT, s *Store, m *model) {
 	}
 }
 
-func TestWatchersOfThePastGetHistoryThenWhatComes(t *testing.T) {
+func TestWatchFromPastRevisionGetsHistoryThenNewEvents(t *testing.T) {
 	s := New()
 	put := func(key string) {
 		txn := s.Write()
@@ -218,7 +218,7 @@ func TestWatchersOfThePastGetHistoryThenWhatComes(t *testing.T) {
 
 func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var tree intervals
+		var tree intervalIndex
 		text := rapid.StringOfN(rapid.RuneFrom([]rune("abc")), 0, 3, -1)
 		spans := map[span]bool{}
 		for range rapid.IntRange(0, 20).Draw(t, "spans") {
@@ -244,7 +244,7 @@ func TestIntervalsFindExactlyTheSpansThatContainAKey(t *testing.T) {
 	})
 }
 
-func TestLeasesTakeTheirKeysAlong(t *testing.T) {
+func TestRevokeDeletesAttachedKeys(t *testing.T) {
 	s := New()
 	s.Grant(7, 60)
 	txn := s.Write()

@@ -44,11 +44,11 @@ func (t *Txn) Range(key, end []byte, o RangeOptions) ([]*KeyValue, int64, error)
 // Put writes a key and returns its previous version, or nil if there was none. The store retains key and value, so the
 // caller must not modify them.
 func (t *Txn) Put(key, value []byte, lease int64) (prev *KeyValue) {
-	return t.PutPart(key, value, 0, lease)
+	return t.PutPadded(key, value, 0, lease)
 }
 
 // PutPadded is like Put, but the database size grows as if the value had unstored additional bytes.
-func (t *Txn) PutPart(key, value []byte, unstored, lease int64) (prev *KeyValue) {
+func (t *Txn) PutPadded(key, value []byte, unstored, lease int64) (prev *KeyValue) {
 	s := t.store
 	next := KeyValue{Key: key, Value: value, ModRevision: s.revision + 1, Lease: lease, unstored: unstored}
 	prev = s.Get(key)
@@ -60,7 +60,7 @@ func (t *Txn) PutPart(key, value []byte, unstored, lease int64) (prev *KeyValue)
 	}
 	kv := s.record(next, prev)
 	if lease != 0 && (prev == nil || prev.Lease != lease) {
-		s.leases.attach(lease, view(kv.Key))
+		s.leases.attach(lease, unsafeString(kv.Key))
 	}
 	return prev
 }
@@ -68,7 +68,7 @@ func (t *Txn) PutPart(key, value []byte, unstored, lease int64) (prev *KeyValue)
 // record adds a change to the history and returns its version.
 func (s *Store) record(next KeyValue, prev *KeyValue) *KeyValue {
 	kv := s.history.add(next, prev)
-	s.looked = nil
+	s.lastLookup = nil
 	s.pending = append(s.pending, change{kv, prev})
 	s.size.add(kv)
 	return kv

@@ -12,8 +12,8 @@ type KeyValue struct {
 	unstored int64 // bytes that count toward the size but are not stored; see Txn.PutPadded
 }
 
-// With returns a copy of kv that has the given value.
-func (kv KeyValue) With(value []byte) *KeyValue {
+// WithValue returns a copy of kv that has the given value.
+func (kv KeyValue) WithValue(value []byte) *KeyValue {
 	kv.Value = value
 	return &kv
 }
@@ -22,7 +22,7 @@ func (kv KeyValue) With(value []byte) *KeyValue {
 func (kv *KeyValue) Unstored() int64 { return kv.unstored }
 
 // Name returns the key as a string, without copying it.
-func (kv *KeyValue) Name() string { return view(kv.Key) }
+func (kv *KeyValue) Name() string { return unsafeString(kv.Key) }
 
 // EventType is the type of a watch event: Put or Delete.
 type EventType uint8

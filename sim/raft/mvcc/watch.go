@@ -5,7 +5,7 @@ import "slices"
 // Watcher receives the events for a range of keys.
 type Watcher struct {
 	options WatchOptions
-	group   *group
+	group   *watcherGroup
 	next    int64 // the next revision to deliver
 	synced  bool  // the watcher has received all events up to the store's revision
 	closed  bool
@@ -28,20 +28,20 @@ type WatchOptions struct {
 
 // watchHub holds all watchers, grouped by key range. Kubernetes watches only a few distinct prefixes, each from every
 // API server.
-type hub struct {
+type watchHub struct {
 	store    *Store
-	exact    map[string]*group // groups that watch a single key
-	spans    intervals         // groups that watch a range
+	exact    map[string]*watcherGroup // groups that watch a single key
+	spans    intervalIndex            // groups that watch a range
 	unsynced []*Watcher
-	touched  []*group // scratch list of the groups affected during notify
+	touched  []*watcherGroup // scratch list of the groups affected during notify
 }
 
-type group struct {
-	span     span
-	single   bool
-	newest   int64      // no key in the group's range has changed after this revision
-	watchers []*Watcher // the synced watchers, in the order they became synced
-	changes  []int      // during notify, the indexes of the transaction's changes that affect this group
+type watcherGroup struct {
+	span               span
+	single             bool
+	lastChangeRevision int64      // no key in the group's range has changed after this revision
+	watchers           []*Watcher // the synced watchers, in the order they became synced
+	changes            []int      // during notify, the indexes of the transaction's changes that affect this group
 }
 
 // Watch adds a watcher. A watcher that starts at a past revision is unsynced until Sync delivers the events it missed.
@@ -50,7 +50,7 @@ func (s *Store) Watch(o WatchOptions) *Watcher {
 	w.group = s.hub.groupFor(o.Key, o.End)
 	if w.next == 0 || w.next > s.revision {
 		w.next = max(w.next, s.revision+1)
-		w.join(&s.hub)
+		w.markSynced(&s.hub)
 	} else {
 		s.hub.unsynced = append(s.hub.unsynced, w)
 	}
@@ -94,7 +94,7 @@ func (s *Store) Unwatch(w *Watcher) {
 		if i := slices.Index(g.watchers, w); i >= 0 {
 			g.watchers = slices.Delete(g.watchers, i, i+1)
 		}
-		s.hub.tidy(g)
+		s.hub.removeIfEmpty(g)
 	} else if i := slices.Index(s.hub.unsynced, w); i >= 0 {
 		s.hub.unsynced = slices.Delete(s.hub.unsynced, i, i+1)
 	}
@@ -113,9 +113,9 @@ func (s *Store) Sync() {
 			w.options.Compacted(s.compacted)
 			continue
 		}
-		events := s.missed(w)
+		events := s.missedEvents(w)
 		w.next = max(w.next, s.revision+1)
-		w.join(&s.hub)
+		w.markSynced(&s.hub)
 		if len(events) > 0 {
 			w.quiet = false
 			w.options.Deliver(events)
@@ -123,19 +123,19 @@ func (s *Store) Sync() {
 	}
 }
 
-// missed returns the past events that a watcher has not received. Most reopened watches have missed nothing, and then
+// missedEvents returns the past events that a watcher has not received. Most reopened watches have missed nothing, and then
 // the history is not read.
-func (s *Store) missed(w *Watcher) (events []Event) {
-	if w.next > w.group.newest {
+func (s *Store) missedEvents(w *Watcher) (events []Event) {
+	if w.next > w.group.lastChangeRevision {
 		return nil
 	}
-	w.group.newest = w.next - 1
+	w.group.lastChangeRevision = w.next - 1
 	s.history.each(w.next, func(c *change) {
-		if !w.group.wants(view(c.kv.Key)) {
+		if !w.group.wants(unsafeString(c.kv.Key)) {
 			return
 		}
-		if w.group.newest = c.revision(); w.wants(c) {
-			events = append(events, c.event(s.tellsPrev(c, w)))
+		if w.group.lastChangeRevision = c.revision(); w.wants(c) {
+			events = append(events, c.event(s.includesPrev(c, w)))
 		}
 	})
 	return events
@@ -143,55 +143,55 @@ func (s *Store) missed(w *Watcher) (events []Event) {
 
 // includesPrev reports whether a watcher's event for c includes the previous version, which is unavailable at or before
 // the compaction revision.
-func (s *Store) tellsPrev(c *change, w *Watcher) bool {
+func (s *Store) includesPrev(c *change, w *Watcher) bool {
 	return w.options.PrevKV && c.revision() > s.compacted
 }
 
 func (w *Watcher) wants(c *change) bool {
-	if c.deletes() {
+	if c.isDelete() {
 		return !w.options.NoDelete
 	}
 	return !w.options.NoPut
 }
 
 // markSynced adds the watcher to its group's synced watchers, recreating the group if it was removed in the meantime.
-func (w *Watcher) join(h *hub) {
+func (w *Watcher) markSynced(h *watchHub) {
 	w.synced = true
 	w.group = h.groupFor(w.options.Key, w.options.End)
 	w.group.watchers = append(w.group.watchers, w)
 }
 
-func (g *group) wants(key string) bool {
+func (g *watcherGroup) wants(key string) bool {
 	if g.single {
 		return key == g.span.start
 	}
 	return g.span.contains(key)
 }
 
-func (h *hub) groupFor(key, end []byte) *group {
+func (h *watchHub) groupFor(key, end []byte) *watcherGroup {
 	if len(end) == 0 {
 		g := h.exact[string(key)]
 		if g == nil {
-			g = &group{span: span{start: string(key)}, single: true, newest: h.store.revision}
+			g = &watcherGroup{span: span{start: string(key)}, single: true, lastChangeRevision: h.store.revision}
 			h.exact[g.span.start] = g
 		}
 		return g
 	}
-	return h.spans.group(span{string(key), string(endOf(end))}, h.store.revision)
+	return h.spans.group(span{string(key), string(spanEnd(end))}, h.store.revision)
 }
 
 // removeIfEmpty removes a single-key group that has no watchers. Range groups are kept, since they are few and are
 // usually watched again.
-func (h *hub) tidy(g *group) {
+func (h *watchHub) removeIfEmpty(g *watcherGroup) {
 	if g.single && len(g.watchers) == 0 {
 		delete(h.exact, g.span.start)
 	}
 }
 
 // desync marks all watchers as unsynced after the store's content has been replaced.
-func (h *hub) desync() {
-	take := func(g *group) {
-		g.newest = h.store.revision
+func (h *watchHub) desync() {
+	take := func(g *watcherGroup) {
+		g.lastChangeRevision = h.store.revision
 		for _, w := range g.watchers {
 			w.synced = false
 			h.unsynced = append(h.unsynced, w)
@@ -212,9 +212,9 @@ func (h *hub) desync() {
 }
 
 // notify delivers the changes of one transaction to the watchers of their keys.
-func (h *hub) notify(changes []change) {
+func (h *watchHub) notify(changes []change) {
 	for i := range changes {
-		key, revision := view(changes[i].kv.Key), changes[i].revision()
+		key, revision := unsafeString(changes[i].kv.Key), changes[i].revision()
 		if g := h.exact[key]; g != nil {
 			h.touch(g, i, revision)
 		}
@@ -230,8 +230,8 @@ func (h *hub) notify(changes []change) {
 	h.touched = touched[:0]
 }
 
-func (h *hub) touch(g *group, i int, revision int64) {
-	g.newest = revision
+func (h *watchHub) touch(g *watcherGroup, i int, revision int64) {
+	g.lastChangeRevision = revision
 	if len(g.watchers) == 0 {
 		return
 	}
@@ -243,7 +243,7 @@ func (h *hub) touch(g *group, i int, revision int64) {
 
 // deliver sends each watcher in the group its events. Watchers with the same options share the event slice where
 // possible.
-func (g *group) deliver(s *Store, changes []change) {
+func (g *watcherGroup) deliver(s *Store, changes []change) {
 	revision := changes[0].revision()
 	for _, w := range slices.Clip(g.watchers) {
 		if w.closed || revision < w.next {
@@ -259,18 +259,18 @@ func (g *group) deliver(s *Store, changes []change) {
 }
 
 // events returns the events that a watcher receives for a transaction.
-func (g *group) events(s *Store, changes []change, w *Watcher) []Event {
+func (g *watcherGroup) events(s *Store, changes []change, w *Watcher) []Event {
 	if len(g.changes) == 1 {
 		c := &changes[g.changes[0]]
 		if !w.wants(c) {
 			return nil
 		}
-		return s.history.shared.events(c, s.tellsPrev(c, w))
+		return s.history.shared.events(c, s.includesPrev(c, w))
 	}
 	events := make([]Event, 0, len(g.changes))
 	for _, i := range g.changes {
 		if c := &changes[i]; w.wants(c) {
-			events = append(events, c.event(s.tellsPrev(c, w)))
+			events = append(events, c.event(s.includesPrev(c, w)))
 		}
 	}
 	return events

@@ -19,12 +19,12 @@ import (
 // Cluster is a running cluster as seen by shell commands.
 type Cluster interface {
 	Kernel() *sim.Kernel
-	Spec() *spec.Cluster
+	Spec() *spec.ClusterSpec
 	World() truth.World
 	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 	Faults() Faults
-	Installed
+	MachineServices
 	// Client creates an API client in process p from kubeconfig settings. Each client has its own connections, which
 	// close when the process exits.
 	Client(p *hardware.Process, config controlplane.ClientConfig) api.Client
@@ -32,7 +32,7 @@ type Cluster interface {
 
 // MachineServices gives programs such as systemctl and crictl access to the local services that they would reach over a
 // Unix socket.
-type Installed interface {
+type MachineServices interface {
 	// Systemd returns the service manager of the named machine, which must exist.
 	Systemd(machine string) *systemd.Manager
 	// Containerd returns the container runtime of a machine, nil where none is installed.
@@ -69,9 +69,9 @@ type Faults interface {
 	Crash(machine string) error // powers the machine off
 	Start(machine string) error // powers the machine on
 	Reboot(machine string, away time.Duration) error
-	Return() // ends all reboots in progress by starting their machines now
+	FinishReboots() // ends all reboots in progress by starting their machines now
 	// EndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
-	Over() sim.Time
+	EndTime() sim.Time
 	// Victims maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
 	// fault command updates the map.
 	Victims() map[string][]truth.Victim

@@ -27,9 +27,9 @@ func NewEnvironment(cluster Cluster, machine string) *program.Environment {
 }
 
 // IsTextBusy reports whether a file cannot be written because a running service is executing it.
-func (h host) Busy(m *hardware.Machine, path string) bool {
+func (h host) IsTextBusy(m *hardware.Machine, path string) bool {
 	init := h.Systemd(m.Name)
-	return init != nil && init.Busy(path)
+	return init != nil && init.IsExecutableBusy(path)
 }
 
 // SetClock shifts a machine's wall clock by the given duration.
@@ -45,14 +45,14 @@ func (h host) Started(job *hardware.Process) {
 }
 
 // IsGrading reports whether the shells are used to grade an exam.
-func (h host) Examines() bool {
+func (h host) IsGrading() bool {
 	_, examines := h.Cluster.(*Examination)
 	return examines
 }
 
 // OriginalScript returns a script file as it was when the exam was prepared. ok is false if the shell should run the
 // file's current content instead.
-func (h host) Script(m *hardware.Machine, path string) (script program.Script, ok bool) {
+func (h host) OriginalScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
 	if examination, examines := h.Cluster.(*Examination); examines {
 		script, ok = examination.Scripts[m.Name][path]
 	}
@@ -66,6 +66,6 @@ func (h host) CommandNotFound(m *hardware.Machine, args []string) program.Advice
 
 // IsGradingOnClusterMachine reports whether a shell is grading an exam and runs on a machine that the examinee could
 // have modified, as opposed to the examiner's own.
-func Visits(env *program.Environment) bool {
-	return env.Examines() && env.Machine.Name != spec.ExaminerName
+func IsGradingOnClusterMachine(env *program.Environment) bool {
+	return env.IsGrading() && env.Machine.Name != spec.ExaminerName
 }

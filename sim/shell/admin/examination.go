@@ -17,7 +17,7 @@ type Examination struct {
 	Cluster
 	Awaiter
 	// ExaminerMachine is the examiner's own machine, which the examinee cannot access.
-	Place *hardware.Machine
+	ExaminerMachine *hardware.Machine
 	// Scripts holds the script files on the cluster's machines as they were before the examinee could change them, keyed
 	// by machine and path.
 	Scripts map[string]map[string]program.Script
@@ -26,7 +26,7 @@ type Examination struct {
 // Machine returns the named machine, which may be the examiner's own.
 func (e *Examination) Machine(name string) *hardware.Machine {
 	if name == spec.ExaminerName {
-		return e.Place
+		return e.ExaminerMachine
 	}
 	return e.Cluster.Machine(name)
 }
@@ -35,7 +35,7 @@ func (e *Examination) Machine(name string) *hardware.Machine {
 // replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
 // still rejects the examiner, as it rejects every certificate.
 func (e *Examination) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
-	if p.Machine() == e.Place {
+	if p.Machine() == e.ExaminerMachine {
 		config.Authority, config.Expires = controlplane.AnyAuthority, math.MaxInt64
 	}
 	return e.Cluster.Client(p, config)

@@ -29,7 +29,7 @@ func certificateFlags() [][2]string {
 }
 
 // etcdctlCommand returns the command prefix that runs etcdctl with the v3 API, which is the default since v3.4.
-func (e EtcdCall) etcdctl() string {
+func (e EtcdCall) etcdctlCommand() string {
 	if e.Minor < 4 || e.Minor < 6 && e.Env.Lookup("ETCDCTL_API") == "2" {
 		return "ETCDCTL_API=3 etcdctl"
 	}
@@ -64,7 +64,7 @@ func cutFlag(args []string, name string) (value string, rest []string) {
 
 // serverFlag returns the value of a flag in the unit or manifest of etcd on a machine, or "".
 func serverFlag(m *hardware.Machine, name string) string {
-	text, err := m.Disk().ReadFile(definitionOf(m, "etcd"))
+	text, err := m.Disk().ReadFile(definitionFile(m, "etcd"))
 	if err != nil {
 		return ""
 	}
@@ -78,14 +78,14 @@ func serverFlag(m *hardware.Machine, name string) string {
 // LacksCertificates reports whether etcd requires client certificates and the call does not name an existing CA,
 // certificate and key file.
 func (e EtcdCall) LacksCertificates() bool {
-	host := hostOf(e.Cluster, e.Env.Machine, "etcd")
+	host := findHost(e.Cluster, e.Env.Machine, "etcd")
 	if host == nil || serverFlag(host, "trusted-ca-file") == "" {
 		return false
 	}
 	for _, names := range certificateFlags() {
 		file, _ := cutFlag(e.arguments(), names[0])
 		if file == "" {
-			file, _ = e.Env.Getenv(variableOf(names[0]))
+			file, _ = e.Env.Getenv(envVarForFlag(names[0]))
 		}
 		if file == "" && names[0] == "cacert" && slices.Contains(e.Args, "--insecure-skip-tls-verify") {
 			continue
@@ -97,7 +97,7 @@ func (e EtcdCall) LacksCertificates() bool {
 	return false
 }
 
-func variableOf(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
+func envVarForFlag(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
 
 // Client returns advice for an etcdctl command that contacts a member and has failed for the given reason. renamed maps
 // mistyped flags to the intended ones.
@@ -117,15 +117,15 @@ func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advic
 	// set overrides a flag's value. etcdctl rejects a flag whose environment variable is also set, so in that case set
 	// overrides the variable instead.
 	set := func(name, value string) {
-		if _, isSet := e.Env.Getenv(variableOf(name)); isSet {
-			variables = append(variables, variableOf(name)+"="+value)
+		if _, isSet := e.Env.Getenv(envVarForFlag(name)); isSet {
+			variables = append(variables, envVarForFlag(name)+"="+value)
 		} else {
 			flags = append(flags, "--"+name+"="+value)
 		}
 	}
 	endpoints, args := cutFlag(args, "endpoints")
 	if endpoints == "" {
-		endpoints, _ = e.Env.Getenv(variableOf("endpoints"))
+		endpoints, _ = e.Env.Getenv(envVarForFlag("endpoints"))
 	}
 	if endpoints != "" {
 		if lacksCertificates {
@@ -135,14 +135,14 @@ func (e EtcdCall) Client(reason string, renamed map[string]string) program.Advic
 	}
 	host := e.Env.Machine
 	if lacksCertificates {
-		host = hostOf(e.Cluster, e.Env.Machine, "etcd")
+		host = findHost(e.Cluster, e.Env.Machine, "etcd")
 		for _, names := range certificateFlags() {
 			_, args = cutFlag(args, names[0])
 			set(names[0], serverFlag(host, names[1]))
 		}
 	}
-	command := program.CommandLine(variables) + " " + e.etcdctl() + " " + program.CommandLine(append(flags, args...))
-	return program.Advice{Reason: reason, Command: typedOn(host, e.Env.Machine, strings.TrimSpace(command))}
+	command := program.CommandLine(variables) + " " + e.etcdctlCommand() + " " + program.CommandLine(append(flags, args...))
+	return program.Advice{Reason: reason, Command: commandOnHost(host, e.Env.Machine, strings.TrimSpace(command))}
 }
 
 // SnapshotVerb returns "restore" or "status" if the call is one of these snapshot commands, which operate on a file
@@ -196,7 +196,7 @@ func (e EtcdCall) Snapshot() program.Advice {
 func (e EtcdCall) snapshotTool(verb string) (tool, reason string) {
 	tool = "etcdutl"
 	if e.Minor < 5 {
-		tool = e.etcdctl()
+		tool = e.etcdctlCommand()
 	}
 	api, _ := e.Env.Getenv("ETCDCTL_API")
 	switch called := path.Base(e.Args[0]); {
@@ -258,7 +258,7 @@ func (e EtcdCall) correctMembership(args []string) (corrected []string, reason s
 
 	var members []string
 	for _, m := range e.Cluster.Spec().Machines() {
-		if m.Member {
+		if m.RunsEtcd {
 			members = append(members, m.Name+"="+phases.PeerURL(m.Name))
 		}
 	}

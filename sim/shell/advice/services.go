@@ -15,7 +15,7 @@ import (
 
 // Cluster is what advice needs to know about the other machines.
 type Cluster interface {
-	Spec() *spec.Cluster
+	Spec() *spec.ClusterSpec
 	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 }
@@ -35,7 +35,7 @@ func manifestFile(name string) string { return path.Join(phases.ManifestDir, nam
 
 // definitionFile returns the unit file or static pod manifest of a component on a machine, or "" if it has neither. It
 // also finds a manifest that has been moved to one of the usual places to stop the pod.
-func definitionOf(m *hardware.Machine, component string) string {
+func definitionFile(m *hardware.Machine, component string) string {
 	candidates := []string{unitFile(component), manifestFile(component)}
 	for _, dir := range []string{parkingDir, program.Home, "/tmp"} {
 		candidates = append(candidates, path.Join(dir, component+".yaml"))
@@ -50,13 +50,13 @@ func definitionOf(m *hardware.Machine, component string) string {
 
 // findHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
 // running one. It returns nil if there is none.
-func hostOf(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
-	if definitionOf(here, component) != "" {
+func findHost(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
+	if definitionFile(here, component) != "" {
 		return here
 	}
 	for _, described := range cluster.Spec().Machines() {
 		m := cluster.Machine(described.Name)
-		if m != nil && m.Up() && definitionOf(m, component) != "" {
+		if m != nil && m.Up() && definitionFile(m, component) != "" {
 			return m
 		}
 	}
@@ -64,7 +64,7 @@ func hostOf(cluster Cluster, here *hardware.Machine, component string) *hardware
 }
 
 // commandOnHost wraps command in ssh unless host is the local machine.
-func typedOn(host, here *hardware.Machine, command string) string {
+func commandOnHost(host, here *hardware.Machine, command string) string {
 	if host == here {
 		return command
 	}
@@ -78,7 +78,7 @@ func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) pro
 	if name == "" {
 		return program.Advice{}
 	}
-	host := hostOf(cluster, here, name)
+	host := findHost(cluster, here, name)
 	if host == nil {
 		return program.Advice{}
 	}
@@ -89,12 +89,12 @@ func MissingUnit(cluster Cluster, here *hardware.Machine, verb, unit string) pro
 	if name == unit {
 		a.Reason = fmt.Sprintf("%s is a unit of %s, not of %s", name, host.Name, here.Name)
 	}
-	if file := definitionOf(host, name); file != unitFile(name) {
+	if file := definitionFile(host, name); file != unitFile(name) {
 		a.Reason = fmt.Sprintf("%s is a static pod on %s, not a systemd unit, and runs while its manifest is in %s",
 			name, host.Name, path.Dir(manifestFile(name)))
 		a.Command = staticPodCommand(verb, name, file)
 	}
-	a.Command = typedOn(host, here, a.Command)
+	a.Command = commandOnHost(host, here, a.Command)
 	return a
 }
 
@@ -150,17 +150,17 @@ func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) pro
 	if name == "" {
 		return program.Advice{}
 	}
-	host := hostOf(cluster, here, name)
+	host := findHost(cluster, here, name)
 	if host == nil {
 		return program.Advice{}
 	}
-	file := definitionOf(host, name)
+	file := definitionFile(host, name)
 	command := "cat " + file
 	if len(args) > 1 {
 		command = program.CommandLine([]string{"grep", "-e", args[1], file})
 	}
 	return program.Advice{
 		Reason:  fmt.Sprintf("%s is not a command; the flags of %s are in a file on %s", args[0], name, host.Name),
-		Command: typedOn(host, here, command),
+		Command: commandOnHost(host, here, command),
 	}
 }

@@ -23,11 +23,11 @@ const exitFailed = 100
 func Programs() []*program.Program {
 	return []*program.Program{
 		{Name: "apt-get", Usage: "apt-get update | install|upgrade [-y] PACKAGE[=VERSION]...",
-			Help: "install kubeadm, kubelet and kubectl of another release", Run: get},
-		{Name: "apt", Usage: "apt update | install|upgrade [-y] PACKAGE[=VERSION]... | list", Help: "the same", Run: get},
-		{Name: "apt-mark", Usage: "apt-mark hold|unhold|showhold PACKAGE...", Help: "keep a package's version", Run: mark},
+			Help: "install kubeadm, kubelet and kubectl of another release", Run: aptGet},
+		{Name: "apt", Usage: "apt update | install|upgrade [-y] PACKAGE[=VERSION]... | list", Help: "the same", Run: aptGet},
+		{Name: "apt-mark", Usage: "apt-mark hold|unhold|showhold PACKAGE...", Help: "keep a package's version", Run: aptMark},
 		{Name: "dpkg", Usage: "dpkg -l [PACKAGE...]", Help: "the packages of this machine", Run: dpkg},
-		{Name: "apt-cache", Usage: "apt-cache madison|policy PACKAGE", Help: "list the available versions", Run: cache},
+		{Name: "apt-cache", Usage: "apt-cache madison|policy PACKAGE", Help: "list the available versions", Run: aptCache},
 		{Name: "gpg", Usage: "gpg --dearmor [-o FILE]", Help: "save the key of a package repository", Run: gpg},
 	}
 }
@@ -39,7 +39,7 @@ const (
 	setupTime    = 2 * time.Second
 )
 
-func get(c *call) int {
+func aptGet(c *call) int {
 	var words []string
 	yes := false
 	changeHeld := false
@@ -69,8 +69,8 @@ func get(c *call) int {
 	case "update":
 		return update(c)
 	case "install", "upgrade":
-		return (&change{call: c, upgrade: words[0] == "upgrade", yes: yes, held: changeHeld, down: downgrades,
-			again: reinstall}).run(words[1:])
+		return (&transaction{call: c, upgrade: words[0] == "upgrade", yes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
+			reinstall: reinstall}).run(words[1:])
 	case "list":
 		for _, p := range packages.Installed(c.Env.Machine) {
 			c.Printf("%s/now %s amd64 [installed]\n", p.Name, p.Version)
@@ -81,22 +81,22 @@ func get(c *call) int {
 }
 
 // transaction is one run of apt-get install or apt-get upgrade.
-type change struct {
+type transaction struct {
 	*call
-	upgrade, yes, held, down, again bool
+	upgrade, yes, allowHeld, allowDowngrades, reinstall bool
 
-	named                []string // the Kubernetes packages named on the command line
-	installed            []packages.Package
-	wanted               []packages.Package
-	upgraded, added, low []string
-	kept                 []string // held packages that would change
+	requested                   []string // the Kubernetes packages named on the command line
+	installed                   []packages.Package
+	wanted                      []packages.Package
+	upgraded, added, downgraded []string
+	heldChanged                 []string // held packages that would change
 }
 
-func (g *change) run(requests []string) int {
+func (g *transaction) run(requests []string) int {
 	g.installed = packages.Installed(g.Env.Machine)
 	for _, request := range requests {
 		if name, _, _ := strings.Cut(request, "="); slices.Contains(packages.Names(), name) {
-			g.named = append(g.named, name)
+			g.requested = append(g.requested, name)
 		}
 	}
 	// Real apt does not find a version without its package revision. Course notes and scenario files often omit it and
@@ -117,23 +117,23 @@ func (g *change) run(requests []string) int {
 			return status
 		}
 	}
-	g.list("The following NEW packages will be installed:", g.added)
-	g.list("The following held packages will be changed:", g.kept)
-	g.list("The following packages will be upgraded:", g.upgraded)
-	g.list("The following packages will be DOWNGRADED:", g.low)
+	g.printSection("The following NEW packages will be installed:", g.added)
+	g.printSection("The following held packages will be changed:", g.heldChanged)
+	g.printSection("The following packages will be upgraded:", g.upgraded)
+	g.printSection("The following packages will be DOWNGRADED:", g.downgraded)
 	g.Printf("%d upgraded, %d newly installed, ", len(g.upgraded), len(g.added))
-	if len(g.low) > 0 {
-		g.Printf("%d downgraded, ", len(g.low))
+	if len(g.downgraded) > 0 {
+		g.Printf("%d downgraded, ", len(g.downgraded))
 	}
 	g.Printf("0 to remove and 0 not upgraded.\n")
 	switch {
-	case len(g.kept) > 0 && !g.held && g.yes:
+	case len(g.heldChanged) > 0 && !g.allowHeld && g.yes:
 		return g.Failf(exitFailed, "E: Held packages were changed and -y was used without --allow-change-held-packages.")
-	case len(g.low) > 0 && g.yes && !g.down:
+	case len(g.downgraded) > 0 && g.yes && !g.allowDowngrades:
 		return g.Failf(exitFailed, "E: Packages were downgraded and -y was used without --allow-downgrades.")
 	case len(g.wanted) == 0:
 		return 0
-	case (len(g.kept) > 0 && !g.held || len(g.low) > 0) && !g.yes && !g.confirm():
+	case (len(g.heldChanged) > 0 && !g.allowHeld || len(g.downgraded) > 0) && !g.yes && !g.confirm():
 		return g.Failf(1, "Abort.")
 	}
 	status := g.install()
@@ -145,11 +145,11 @@ func (g *change) run(requests []string) int {
 
 // completeVersions appends the package revision to each request such as kubeadm=1.13.0, if the repository has that
 // release. It reports whether it changed any request.
-func (g *change) completeVersions(requests []string) (result []string, completed bool) {
+func (g *transaction) completeVersions(requests []string) (result []string, completed bool) {
 	for _, request := range requests {
 		name, version, _ := strings.Cut(request, "=")
 		if slices.Contains(packages.Names(), name) && version != "" && !strings.ContainsAny(version, "-*") {
-			if full := find(g.Env.Machine, name, version+"-*"); full != "" {
+			if full := findVersion(g.Env.Machine, name, version+"-*"); full != "" {
 				request, completed = name+"="+full, true
 			}
 		}
@@ -160,13 +160,13 @@ func (g *change) completeVersions(requests []string) (result []string, completed
 
 // otherUpgrades returns the installed packages that are upgraded without being named. apt-get upgrade moves every
 // package that is not held to its newest version, even if the command line names specific packages.
-func (g *change) otherUpgrades() []packages.Package {
+func (g *transaction) otherUpgrades() []packages.Package {
 	if !g.upgrade {
 		return nil
 	}
 	var others []packages.Package
 	for _, p := range g.installed {
-		if !p.Held && !slices.Contains(g.named, p.Name) && candidate(g.Env.Machine, p.Name) != p.Version {
+		if !p.Held && !slices.Contains(g.requested, p.Name) && candidateVersion(g.Env.Machine, p.Name) != p.Version {
 			others = append(others, p)
 		}
 	}
@@ -174,26 +174,26 @@ func (g *change) otherUpgrades() []packages.Package {
 }
 
 // overshoots reports whether the other packages ended up at a later minor release than the first requested package.
-func (g *change) overshoots(others []packages.Package) bool {
-	if len(others) == 0 || len(g.named) == 0 || g.find(g.named[0]) == nil {
+func (g *transaction) overshoots(others []packages.Package) bool {
+	if len(others) == 0 || len(g.requested) == 0 || g.findInstalled(g.requested[0]) == nil {
 		return false
 	}
-	return releaseOf(g.find(others[0].Name).Version).Minor > releaseOf(g.find(g.named[0]).Version).Minor
+	return releaseOf(g.findInstalled(others[0].Name).Version).Minor > releaseOf(g.findInstalled(g.requested[0]).Version).Minor
 }
 
 // confirm asks the user whether to continue.
-func (g *change) confirm() bool {
+func (g *transaction) confirm() bool {
 	answer := g.Confirm(g.Proc, g.Stdout, "Do you want to continue? [Y/n] ")
 	return answer == "" || strings.HasPrefix(strings.ToLower(answer), "y")
 }
 
-func (g *change) list(title string, names []string) {
+func (g *transaction) printSection(title string, names []string) {
 	if len(names) > 0 {
 		g.Printf("%s\n  %s\n", title, strings.Join(names, " "))
 	}
 }
 
-func (g *change) find(name string) *packages.Package {
+func (g *transaction) findInstalled(name string) *packages.Package {
 	for i := range g.installed {
 		if g.installed[i].Name == name {
 			return &g.installed[i]
@@ -203,15 +203,15 @@ func (g *change) find(name string) *packages.Package {
 }
 
 // preinstalledPackages are Ubuntu packages that guides install, but whose programs every simulated machine already has.
-var basics = []string{"apt-transport-https", "ca-certificates", "curl", "etcd-client", "gnupg", "gpg", "jq", "wget"}
+var preinstalledPackages = []string{"apt-transport-https", "ca-certificates", "curl", "etcd-client", "gnupg", "gpg", "jq", "wget"}
 
 // plan adds one package request to the transaction. It returns a nonzero exit status if the request cannot be
 // satisfied.
-func (g *change) plan(request string) int {
+func (g *transaction) plan(request string) int {
 	name, version, given := strings.Cut(request, "=")
-	found := candidate(g.Env.Machine, name)
+	found := candidateVersion(g.Env.Machine, name)
 	switch {
-	case slices.Contains(basics, name):
+	case slices.Contains(preinstalledPackages, name):
 		g.Printf("%s is already the newest version.\n", name)
 		return 0
 	case !slices.Contains(packages.Names(), name):
@@ -219,39 +219,39 @@ func (g *change) plan(request string) int {
 	case found == "":
 		return g.Failf(exitFailed, "E: Unable to locate package %s", name)
 	case given:
-		found = find(g.Env.Machine, name, version)
+		found = findVersion(g.Env.Machine, name, version)
 	}
 	if found == "" {
 		g.Printf("Package %s is not available, but is referred to by another package.\n"+
 			"This may mean that the package is missing, has been obsoleted, or\n"+
 			"is only available from another source\n\n", name)
 		g.Failf(0, "E: Version '%s' for '%s' was not found", version, name)
-		g.Advise(advice.MissingVersion(g.Env.Machine, version, g.named))
+		g.Advise(advice.MissingVersion(g.Env.Machine, version, g.requested))
 		return exitFailed
 	}
-	now := g.find(name)
+	now := g.findInstalled(name)
 	switch {
 	case now == nil && g.upgrade && !given:
 		return 0
 	case now == nil:
 		g.added = append(g.added, name)
-	case now.Version == found && g.again:
+	case now.Version == found && g.reinstall:
 	case now.Version == found:
 		g.Printf("%s is already the newest version (%s).\n", name, found)
 		return 0
-	case older(found, now.Version):
-		g.low = append(g.low, name)
+	case isOlder(found, now.Version):
+		g.downgraded = append(g.downgraded, name)
 	default:
 		g.upgraded = append(g.upgraded, name)
 	}
 	if now != nil && now.Held {
-		g.kept = append(g.kept, name)
+		g.heldChanged = append(g.heldChanged, name)
 	}
 	g.wanted = append(g.wanted, packages.Package{Name: name, Version: found, Held: now != nil && now.Held})
 	return 0
 }
 
-func older(a, b string) bool {
+func isOlder(a, b string) bool {
 	x, y := releaseOf(a), releaseOf(b)
 	return x.Minor < y.Minor || x.Minor == y.Minor && x.Patch < y.Patch
 }
@@ -265,11 +265,11 @@ func releaseOf(version string) *api.Release {
 	return r
 }
 
-func (g *change) install() int {
+func (g *transaction) install() int {
 	g.Proc.Sleep(downloadTime)
 	g.Printf("Fetched %d packages\n", len(g.wanted))
 	for _, p := range g.wanted {
-		if now := g.find(p.Name); now != nil {
+		if now := g.findInstalled(p.Name); now != nil {
 			g.Printf("Preparing to unpack .../%s_%s_amd64.deb ...\nUnpacking %s (%s) over (%s) ...\n", p.Name, p.Version, p.Name,
 				p.Version, now.Version)
 			*now = p
@@ -289,7 +289,7 @@ func (g *change) install() int {
 	return 0
 }
 
-func mark(c *call) int {
+func aptMark(c *call) int {
 	if len(c.Args) < 2 {
 		return c.Failf(exitFailed, "apt-mark: want hold, unhold or showhold")
 	}

@@ -68,11 +68,11 @@ func installedVersion(m *hardware.Machine, name string) string {
 
 // candidateVersion returns the version that apt installs by default: the newest one, which may already be installed. It
 // returns "" for an unknown package.
-func candidate(m *hardware.Machine, name string) string {
+func candidateVersion(m *hardware.Machine, name string) string {
 	newest := installedVersion(m, name)
 	for _, repository := range packages.Available(m) {
 		offered := repository.Versions()[0]
-		if slices.Contains(packages.Names(), name) && (newest == "" || older(newest, offered)) {
+		if slices.Contains(packages.Names(), name) && (newest == "" || isOlder(newest, offered)) {
 			newest = offered
 		}
 	}
@@ -81,7 +81,7 @@ func candidate(m *hardware.Machine, name string) string {
 
 // findVersion returns the package version that matches a version request, or "" if the machine's repositories have
 // none.
-func find(m *hardware.Machine, name, request string) string {
+func findVersion(m *hardware.Machine, name, request string) string {
 	for _, repository := range packages.Available(m) {
 		if version, ok := repository.Find(request); ok {
 			return version
@@ -93,13 +93,13 @@ func find(m *hardware.Machine, name, request string) string {
 	return ""
 }
 
-func cache(c *call) int {
+func aptCache(c *call) int {
 	if len(c.Args) < 3 || c.Args[1] != "madison" && c.Args[1] != "policy" {
 		return c.Failf(exitFailed, "apt-cache: want  madison PACKAGE  or  policy PACKAGE")
 	}
 	m := c.Env.Machine
 	for _, name := range c.Args[2:] {
-		newest, installed := candidate(m, name), installedVersion(m, name)
+		newest, installed := candidateVersion(m, name), installedVersion(m, name)
 		switch {
 		case newest == "":
 			c.Failf(0, "N: Unable to locate package %s", name)
@@ -138,7 +138,7 @@ func gpg(c *call) int {
 	if err := f.Parse(c.Args[1:]); err != nil || !*dearmor {
 		return c.Failf(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")
 	}
-	key, ok := c.Input(f.Args())
+	key, ok := c.ReadInputs(f.Args())
 	disk, path := c.Env.Machine.Disk(), c.Env.Path(*to)
 	switch {
 	case !ok || !strings.HasPrefix(key, "-----BEGIN PGP"):

@@ -14,12 +14,12 @@ import (
 )
 
 // adviceCall describes this invocation for package advice.
-func (c *ctl) asTyped() advice.EtcdCall {
+func (c *invocation) adviceCall() advice.EtcdCall {
 	return advice.EtcdCall{Cluster: admin.Of(c.Env), Env: c.Env, Args: c.Args, Minor: c.minor}
 }
 
 // printAdvice prints the pending advice, at most once per invocation.
-func (c *ctl) printAdvice() {
+func (c *invocation) printAdvice() {
 	if !c.advised && c.advice.Reason != "" {
 		c.advised = true
 		c.Advise(c.advice)
@@ -27,8 +27,8 @@ func (c *ctl) printAdvice() {
 }
 
 // adviseAtExit prints advice if the command failed or did nothing.
-func (c *ctl) adviseAtExit(status int) {
-	call := c.asTyped()
+func (c *invocation) adviseAtExit(status int) {
+	call := c.adviceCall()
 	failed := status != 0
 	switch {
 	case call.SnapshotVerb() != "":
@@ -44,7 +44,7 @@ func (c *ctl) adviseAtExit(status int) {
 }
 
 // adviseOnUnknownFlag suggests the flag that was probably meant, such as --endpoints for --endpoint.
-func (c *ctl) adviseOnUnknownFlag(cmd *command, err error) {
+func (c *invocation) adviseOnUnknownFlag(cmd *command, err error) {
 	typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
 	if !unknown || c.Args[0] != "etcdctl" {
 		return
@@ -53,14 +53,14 @@ func (c *ctl) adviseOnUnknownFlag(cmd *command, err error) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
 	if intended := program.NearestWord(typed, known); intended != "" {
 		reason := fmt.Sprintf("the flag is called %s", intended)
-		c.advice = c.asTyped().Client(reason, map[string]string{typed: intended})
+		c.advice = c.adviceCall().Client(reason, map[string]string{typed: intended})
 	}
 }
 
 // connectionFailed is called after each failed connection attempt. It checks whether a mistake on the command line
 // explains the failure.
-func (c *ctl) connectionFailed(endpoint string, err error) {
-	call := c.asTyped()
+func (c *invocation) connectionFailed(endpoint string, err error) {
+	call := c.adviceCall()
 	switch {
 	case c.hasStrictURLs() && raft.HasBracketedIPv4(endpoint):
 		c.advice = call.Client("this etcdctl accepts brackets only around IPv6 addresses", nil)
@@ -70,7 +70,7 @@ func (c *ctl) connectionFailed(endpoint string, err error) {
 	if !hardware.IsConnectionError(err) {
 		c.handshakeError = err
 	}
-	if c.hangs && c.advice.Reason != "" {
+	if c.waitsForever && c.advice.Reason != "" {
 		c.advice.Reason += ", so this command waits until you press Ctrl-C"
 		c.printAdvice()
 	}

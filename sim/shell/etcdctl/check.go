@@ -23,7 +23,7 @@ var workloads = map[string]workload{"s": {150, 50}, "small": {150, 50}, "m": {10
 // checkDuration is how long check perf generates load.
 const checkDuration = time.Minute
 
-func (c *ctl) checkCommand() *command {
+func (c *invocation) checkCommand() *command {
 	check := &command{Use: "check <subcommand>", Short: "commands for checking properties of the etcd cluster"}
 	perf := &command{Use: "perf [options]", Short: "Check the performance of the etcd cluster"}
 	load := perf.Flags().String("load", "s", "The performance check's workload model. Accepted workloads: s(small), "+
@@ -37,7 +37,7 @@ func (c *ctl) checkCommand() *command {
 		if !known {
 			return exitf(exitBadFeature, "unknown load option %v", *load)
 		}
-		run := &perfRun{ctl: c, workload: w, prefix: *prefix, writes: sim.NewQueue[[]byte](c.proc.Kernel())}
+		run := &perfRun{invocation: c, workload: w, prefix: *prefix, writes: sim.NewQueue[[]byte](c.proc.Kernel())}
 		if err := run.prepare(cmd); err != nil {
 			return err
 		}
@@ -65,18 +65,18 @@ func (c *ctl) checkCommand() *command {
 
 // perfRun is the state of one run of check perf.
 type perfRun struct {
-	*ctl
+	*invocation
 	workload
-	prefix  string
-	spec    *spec
-	clients []*raft.Client
-	writes  *sim.Queue[[]byte] // keys waiting to be written by a client; a nil key stops one client
-	room    sim.Signal         // signaled when a client takes a key from the queue
-	busy    int                // number of clients still running
-	took    []time.Duration
-	failed  map[string]int
-	errors  []string // the keys of errorCounts, in order of first occurrence
-	lasted  time.Duration
+	prefix        string
+	spec          *clientSpec
+	clients       []*raft.Client
+	writes        *sim.Queue[[]byte] // keys waiting to be written by a client; a nil key stops one client
+	dequeued      sim.Signal         // signaled when a client takes a key from the queue
+	activeClients int                // number of clients still running
+	latencies     []time.Duration
+	errorCounts   map[string]int
+	errors        []string // the keys of errorCounts, in order of first occurrence
+	elapsed       time.Duration
 }
 
 // prepare creates the clients, each with its own connections, and checks that the key prefix is unused.
@@ -107,13 +107,13 @@ func (r *perfRun) prepare(cmd *command) error {
 // measure issues writes for checkDuration. Slow clients apply backpressure to later writes.
 func (r *perfRun) measure() {
 	began, random := r.proc.Now(), r.proc.Kernel().Rand("etcdctl check perf")
-	r.failed, r.busy = map[string]int{}, len(r.clients)
+	r.errorCounts, r.activeClients = map[string]int{}, len(r.clients)
 	done := sim.NewFuture[bool]()
 	for _, client := range r.clients {
 		r.process.Go("check perf", func(p *sim.Proc) {
 			r.write(p, client)
-			r.busy--
-			if r.busy == 0 {
+			r.activeClients--
+			if r.activeClients == 0 {
 				done.Resolve(true, nil)
 			}
 		})
@@ -122,7 +122,7 @@ func (r *perfRun) measure() {
 	for next := began; next.Sub(began) < checkDuration; next = max(next.Add(each), r.proc.Now()) {
 		r.proc.Sleep(next.Sub(r.proc.Now()))
 		for r.writes.Len() >= len(r.clients) {
-			r.room.Wait(r.proc, sim.Forever)
+			r.dequeued.Wait(r.proc, sim.Forever)
 		}
 		key := make([]byte, 256)
 		binary.PutVarint(key, random.Int64N(math.MaxInt64))
@@ -132,27 +132,27 @@ func (r *perfRun) measure() {
 		r.writes.Put(nil)
 	}
 	_, _ = done.Await(r.proc, sim.Forever)
-	r.lasted = r.proc.Now().Sub(began)
+	r.elapsed = r.proc.Now().Sub(began)
 }
 
 // write runs one client, which writes keys from the queue until it receives nil.
 func (r *perfRun) write(p *sim.Proc, client *raft.Client) {
 	for {
 		key, _ := r.writes.Get(p, sim.Forever)
-		r.room.Broadcast()
+		r.dequeued.Broadcast()
 		if key == nil {
 			return
 		}
 		began := p.Now()
-		if _, err := client.Put(p, &raft.PutRequest{Key: key, Value: make([]byte, 1024)}, forever); err != nil {
+		if _, err := client.Put(p, &raft.PutRequest{Key: key, Value: make([]byte, 1024)}, noTimeout); err != nil {
 			text := err.Error()
-			r.failed[text]++
-			if r.failed[text] == 1 {
+			r.errorCounts[text]++
+			if r.errorCounts[text] == 1 {
 				r.errors = append(r.errors, text)
 			}
 			continue
 		}
-		r.took = append(r.took, p.Now().Sub(began))
+		r.latencies = append(r.latencies, p.Now().Sub(began))
 	}
 }
 
@@ -177,7 +177,7 @@ func (r *perfRun) cleanUp(compact, defrag bool) error {
 	for _, endpoint := range r.spec.endpoints {
 		r.Printf("Defragmenting %q\n", endpoint)
 		client := r.dial(r.spec, endpoint)
-		if _, err := client.Defragment(r.proc, forever); err != nil {
+		if _, err := client.Defragment(r.proc, noTimeout); err != nil {
 			return err
 		}
 		r.Printf("Defragmented %q\n", endpoint)
@@ -193,7 +193,7 @@ func (r *perfRun) report() error {
 		r.Printf("FAIL: too many errors\n")
 	}
 	for _, text := range r.errors {
-		r.Printf("FAIL: ERROR(%s) -> %d\n", text, r.failed[text])
+		r.Printf("FAIL: ERROR(%s) -> %d\n", text, r.errorCounts[text])
 	}
 	say := func(good bool, pass, fail string, value any) {
 		ok = ok && good
@@ -203,21 +203,21 @@ func (r *perfRun) report() error {
 			r.Printf(fail, value)
 		}
 	}
-	rate := int(time.Duration(len(r.took)) * time.Second / r.lasted)
+	rate := int(time.Duration(len(r.latencies)) * time.Second / r.elapsed)
 	say(10*rate > 9*r.perSecond, "PASS: Throughput is %d writes/s\n", "FAIL: Throughput too low: %d writes/s\n", rate+1)
-	slowest, deviation := spread(r.took)
+	slowest, deviation := latencyStats(r.latencies)
 	say(slowest <= 0.5, "PASS: Slowest request took %fs\n", "Slowest request took too long: %fs\n", slowest)
 	say(deviation <= 0.1, "PASS: Stddev is %fs\n", "Stddev too high: %fs\n", deviation)
 	if !ok {
 		r.Printf("FAIL\n")
-		return &exit{exitError, nil}
+		return &statusError{exitError, nil}
 	}
 	r.Printf("PASS\n")
 	return nil
 }
 
 // latencyStats returns the maximum and the standard deviation of the latencies, in seconds.
-func spread(took []time.Duration) (slowest, deviation float64) { // float: the values are only used for output
+func latencyStats(took []time.Duration) (slowest, deviation float64) { // float: the values are only used for output
 	if len(took) == 0 {
 		return 0, math.NaN()
 	}

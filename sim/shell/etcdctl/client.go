@@ -22,14 +22,14 @@ import (
 
 // globalFlags holds the flags shared by all etcdctl commands.
 type globalFlags struct {
-	endpoints                   []string
-	output                      string
-	hex, debug                  bool
-	dial, command               time.Duration
-	keepAliveTime, keepAliveOut time.Duration
-	insecure, skipVerify        bool
-	cert, key, ca               string
-	user, password, discovery   string
+	endpoints                       []string
+	output                          string
+	hex, debug                      bool
+	dialTimeout, commandTimeout     time.Duration
+	keepAliveTime, keepAliveTimeout time.Duration
+	insecure, skipVerify            bool
+	cert, key, ca                   string
+	user, password, discovery       string
 }
 
 func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
@@ -37,11 +37,11 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	f.BoolVar(&g.debug, "debug", false, "enable client-side debug logging")
 	f.StringVarP(&g.output, "write-out", "w", "simple", "set the output format (fields, json, protobuf, simple, table)")
 	f.BoolVar(&g.hex, "hex", false, "print byte strings as hex encoded strings")
-	f.DurationVar(&g.dial, "dial-timeout", 2*time.Second, "dial timeout for client connections")
-	f.DurationVar(&g.command, "command-timeout", 5*time.Second,
+	f.DurationVar(&g.dialTimeout, "dial-timeout", 2*time.Second, "dial timeout for client connections")
+	f.DurationVar(&g.commandTimeout, "command-timeout", 5*time.Second,
 		"timeout for short running command (excluding dial timeout)")
 	f.DurationVar(&g.keepAliveTime, "keepalive-time", 2*time.Second, "keepalive time for client connections")
-	f.DurationVar(&g.keepAliveOut, "keepalive-timeout", 6*time.Second, "keepalive timeout for client connections")
+	f.DurationVar(&g.keepAliveTimeout, "keepalive-timeout", 6*time.Second, "keepalive timeout for client connections")
 	if minor >= 6 {
 		f.Int("max-request-bytes", 0,
 			"client-side request send limit in bytes (if 0, it defaults to 2.0 MiB (2 * 1024 * 1024).)")
@@ -64,28 +64,28 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 }
 
 // applyEnvVars sets flags that were not given on the command line from the ETCDCTL_* environment variables.
-func (c *ctl) environment(cmd *command) error {
+func (c *invocation) applyEnvVars(cmd *command) error {
 	const prefix = "ETCDCTL_"
 	shadowed, used := map[string]bool{}, map[string]bool{}
-	var wrong error
+	var setErr error
 	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 		name := prefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		shadowed[name] = f.Changed
 		if value, _ := c.Env.Getenv(name); value != "" && !f.Changed {
 			used[name] = true
 			if err := f.Value.Set(value); err != nil {
-				wrong = fmt.Errorf("invalid value %q for %s: %w", value, name, err)
+				setErr = fmt.Errorf("invalid value %q for %s: %w", value, name, err)
 			}
 			f.Changed = true
 		}
 	})
-	for _, name := range c.Env.Names() {
+	for _, name := range c.Env.ExportedNames() {
 		switch {
 		case !strings.HasPrefix(name, prefix) || used[name]:
 		case shadowed[name]:
 			c.log("fatal", "", "flags/flag.go:86", "conflicting environment variable is shadowed by corresponding "+
 				"command-line flag (either unset environment variable or disable flag))", "environment-variable", name)
-			return &exit{exitError, nil}
+			return &statusError{exitError, nil}
 		case name == "ETCDCTL_API" && c.minor < 6:
 		case (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") && cmd.Name() == "watch":
 		default:
@@ -94,11 +94,11 @@ func (c *ctl) environment(cmd *command) error {
 				name+"="+value)
 		}
 	}
-	return wrong
+	return setErr
 }
 
 // clientSpec holds the endpoints and credentials selected by flags and environment variables.
-type spec struct {
+type clientSpec struct {
 	endpoints   []string
 	credentials raft.Credentials
 	logger      string
@@ -106,8 +106,8 @@ type spec struct {
 
 // configure builds the client configuration from flags and environment variables, like etcdctl's clientConfigFromCmd
 // and NewClientConfig.
-func (c *ctl) configure(cmd *command) (*spec, error) {
-	if err := c.environment(cmd); err != nil {
+func (c *invocation) configure(cmd *command) (*clientSpec, error) {
+	if err := c.applyEnvVars(cmd); err != nil {
 		return nil, err
 	}
 	g := &c.global
@@ -131,21 +131,21 @@ func (c *ctl) configure(cmd *command) (*spec, error) {
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):
 		return nil, exitf(exitBadFeature, "unsupported output format")
 	}
-	s := &spec{logger: "etcd-client"}
+	s := &clientSpec{logger: "etcd-client"}
 	for _, e := range g.endpoints {
 		s.endpoints = append(s.endpoints, strings.TrimSpace(e))
 	}
 	if err := c.readCertificates(s); err != nil {
-		if c.asTyped().LacksCertificates() {
-			c.advice = c.asTyped().Client("etcd's own flags say where its certificates are", nil)
+		if c.adviceCall().LacksCertificates() {
+			c.advice = c.adviceCall().Client("etcd's own flags say where its certificates are", nil)
 		}
-		return nil, &exit{exitBadArgs, err}
+		return nil, &statusError{exitBadArgs, err}
 	}
 	return s, nil
 }
 
 // readCertificates loads the files given by --cacert, --cert and --key.
-func (c *ctl) readCertificates(s *spec) error {
+func (c *invocation) readCertificates(s *clientSpec) error {
 	g, to := &c.global, &s.credentials
 	to.TLS = g.cert != "" || g.key != "" || g.ca != "" || !g.insecure || g.skipVerify
 	to.SkipVerify = g.skipVerify
@@ -153,11 +153,11 @@ func (c *ctl) readCertificates(s *spec) error {
 		if g.cert == "" || g.key == "" {
 			return fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]", g.key, g.cert)
 		}
-		own, err := c.certificate(g.cert)
+		own, err := c.readCertificate(g.cert)
 		if err != nil {
 			return err
 		}
-		key, err := c.read(g.key)
+		key, err := c.readFile(g.key)
 		switch {
 		case err != nil:
 			return err
@@ -169,13 +169,13 @@ func (c *ctl) readCertificates(s *spec) error {
 		to.SignedBy = own.Issuer
 	}
 	if g.ca != "" {
-		ca, err := c.certificate(g.ca)
+		ca, err := c.readCertificate(g.ca)
 		if err != nil && !errors.Is(err, hardware.ErrNoCertificate) { // a file without a certificate yields an empty CA pool
 			return err
 		}
 		to.CA = ca.Subject
 	}
-	if c.Env.Examines() && !admin.Visits(c.Env) { // the examiner's certificates are always valid, as they are for the Kubernetes API
+	if c.Env.IsGrading() && !admin.IsGradingOnClusterMachine(c.Env) { // the examiner's certificates are always valid, as they are for the Kubernetes API
 		for _, authority := range [...]*string{&to.CA, &to.SignedBy} {
 			if *authority == pki.EtcdAuthority {
 				*authority = raft.AnyAuthority
@@ -185,15 +185,15 @@ func (c *ctl) readCertificates(s *spec) error {
 	return nil
 }
 
-func (c *ctl) certificate(name string) (hardware.Certificate, error) {
-	text, err := c.read(name)
+func (c *invocation) readCertificate(name string) (hardware.Certificate, error) {
+	text, err := c.readFile(name)
 	if err != nil {
 		return hardware.Certificate{}, err
 	}
 	return hardware.ParseCertificate(text)
 }
 
-func (c *ctl) read(name string) ([]byte, error) {
+func (c *invocation) readFile(name string) ([]byte, error) {
 	text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(name))
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", name, err)
@@ -202,7 +202,7 @@ func (c *ctl) read(name string) ([]byte, error) {
 }
 
 // dial creates a client for the given endpoints.
-func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
+func (c *invocation) dial(s *clientSpec, endpoints ...string) *raft.Client {
 	credentials := s.credentials
 	if len(endpoints) > 0 { // the first endpoint's scheme determines whether TLS is used (client/v3/internal/endpoint)
 		scheme, _, found := strings.Cut(endpoints[0], "://")
@@ -212,20 +212,20 @@ func (c *ctl) dial(s *spec, endpoints ...string) *raft.Client {
 	}
 	first := strings.Join(endpoints[:min(1, len(endpoints))], "")
 	return raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, KeepAliveTime: c.global.keepAliveTime,
-		KeepAliveTimeout: c.global.keepAliveOut, Credentials: &credentials,
-		Failed:     func(a raft.Attempt) { c.logAttempt(s, first, a) },
-		StrictURLs: c.hasStrictURLs(), Unreachable: c.connectionFailed})
+		KeepAliveTimeout: c.global.keepAliveTimeout, Credentials: &credentials,
+		OnAttemptFailed: func(a raft.Attempt) { c.logAttempt(s, first, a) },
+		StrictURLs:      c.hasStrictURLs(), OnDialFailed: c.connectionFailed})
 }
 
 // hasStrictURLs reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
 // around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
-func (c *ctl) hasStrictURLs() bool {
+func (c *invocation) hasStrictURLs() bool {
 	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // cannot fail: all versions have the form 3.N.P
 	return c.minor > 6 || c.minor == 6 && patch >= 6 || c.minor == 5 && patch >= 24
 }
 
 // connect creates a client from the command's flags.
-func (c *ctl) connect(cmd *command) (*raft.Client, error) {
+func (c *invocation) connect(cmd *command) (*raft.Client, error) {
 	s, err := c.configure(cmd)
 	if err != nil {
 		return nil, err
@@ -234,37 +234,37 @@ func (c *ctl) connect(cmd *command) (*raft.Client, error) {
 }
 
 // connectAll creates a client for all configured endpoints.
-func (c *ctl) connectAll(s *spec) (*raft.Client, error) {
+func (c *invocation) connectAll(s *clientSpec) (*raft.Client, error) {
 	client := c.dial(s, s.endpoints...)
 	return client, c.waitConnected(c.proc, client)
 }
 
 // waitConnected waits for a connection, as clientv3.New did up to v3.3. For later versions it returns immediately.
-func (c *ctl) waitConnected(p *sim.Proc, client *raft.Client) error {
+func (c *invocation) waitConnected(p *sim.Proc, client *raft.Client) error {
 	if c.minor >= 4 {
 		return nil
 	}
-	if err := client.WaitConnected(p, c.global.dial); err != nil {
+	if err := client.WaitConnected(p, c.global.dialTimeout); err != nil {
 		if refused := client.DialError(); refused != nil {
 			err = refused
 		}
-		return &exit{exitBadConnection, err}
+		return &statusError{exitBadConnection, err}
 	}
 	return nil
 }
 
 // connectAndSend connects to the endpoints given by the command's flags, sends a request and waits for the response.
-func ask[R any](c *ctl, cmd *command, request any, within time.Duration) (response R, err error) {
+func connectAndSend[R any](c *invocation, cmd *command, request any, timeout time.Duration) (response R, err error) {
 	client, err := c.connect(cmd)
 	if err != nil {
 		return response, err
 	}
-	return askOf[R](c, client, request, within)
+	return sendRequest[R](c, client, request, timeout)
 }
 
 // sendRequest sends a request through client and waits for a response of type R.
-func askOf[R any](c *ctl, client *raft.Client, request any, within time.Duration) (response R, err error) {
-	answer, err := client.Do(c.proc, request, within)
+func sendRequest[R any](c *invocation, client *raft.Client, request any, timeout time.Duration) (response R, err error) {
+	answer, err := client.Do(c.proc, request, timeout)
 	if err != nil {
 		return response, err
 	}
@@ -272,4 +272,4 @@ func askOf[R any](c *ctl, client *raft.Client, request any, within time.Duration
 }
 
 // noTimeout is the timeout of requests to which --command-timeout does not apply.
-const forever = time.Duration(sim.Forever)
+const noTimeout = time.Duration(sim.Forever)

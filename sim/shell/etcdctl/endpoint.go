@@ -14,7 +14,7 @@ import (
 
 // Models etcdctl endpoint (ctlv3/command/ep_command.go, v3.6).
 
-func (c *ctl) endpointCommand() *command {
+func (c *invocation) endpointCommand() *command {
 	cmd := &command{Use: "endpoint <subcommand>", Short: "Endpoint related commands"}
 	cluster := cmd.PersistentFlags().Bool("cluster", false, "use all endpoints from the cluster member list")
 	hash := &command{Use: "hashkv", Short: "Prints the KV history hash for each endpoint in --endpoints"}
@@ -33,14 +33,14 @@ The items in the lists are endpoint, ID, version, db size, is leader, is learner
 
 // endpoints returns the endpoints to query individually: those from --endpoints or, with --cluster, the client URLs of
 // all members.
-func (c *ctl) endpoints(s *spec, cluster bool) ([]string, error) {
+func (c *invocation) endpoints(s *clientSpec, cluster bool) ([]string, error) {
 	if !cluster {
 		return s.endpoints, nil
 	}
 	client := c.dial(s, s.endpoints...)
 	defer client.Close()
-	r, err := askOf[*raft.MemberListResponse](c, client, &raft.MemberListRequest{Linearizable: c.minor >= 5},
-		c.global.command)
+	r, err := sendRequest[*raft.MemberListResponse](c, client, &raft.MemberListRequest{Linearizable: c.minor >= 5},
+		c.global.commandTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("failed to fetch endpoints from etcd cluster member list: %w", err)
 	}
@@ -53,8 +53,8 @@ func (c *ctl) endpoints(s *spec, cluster bool) ([]string, error) {
 
 // forEachEndpoint sends request to each endpoint in turn and passes each result to handle. lastErr is the last request
 // error; setupErr means that the endpoints could not be determined.
-func each[R any](c *ctl, cmd *command, cluster bool, request any,
-	then func(endpoint string, answer R, took time.Duration, err error)) (last error, wrong error) {
+func forEachEndpoint[R any](c *invocation, cmd *command, cluster bool, request any,
+	handle func(endpoint string, answer R, took time.Duration, err error)) (lastErr error, setupErr error) {
 	s, err := c.configure(cmd)
 	if err != nil {
 		return nil, err
@@ -66,49 +66,49 @@ func each[R any](c *ctl, cmd *command, cluster bool, request any,
 	for _, endpoint := range endpoints {
 		client := c.dial(s, endpoint)
 		began := c.proc.Now()
-		r, err := askOf[R](c, client, request, c.global.command)
+		r, err := sendRequest[R](c, client, request, c.global.commandTimeout)
 		client.Close()
 		if err != nil {
-			last = err
+			lastErr = err
 		}
-		then(endpoint, r, c.proc.Now().Sub(began), err)
+		handle(endpoint, r, c.proc.Now().Sub(began), err)
 	}
-	return last, nil
+	return lastErr, nil
 }
 
-func (c *ctl) endpointStatus(cmd *command, cluster bool) error {
-	list := &statuses{minor: c.minor}
-	last, err := each(c, cmd, cluster, &raft.StatusRequest{},
+func (c *invocation) endpointStatus(cmd *command, cluster bool) error {
+	list := &statusList{minor: c.minor}
+	last, err := forEachEndpoint(c, cmd, cluster, &raft.StatusRequest{},
 		func(endpoint string, r *raft.StatusResponse, _ time.Duration, err error) {
 			if err != nil {
 				c.Failf(0, "Failed to get the status of endpoint %s (%v)", endpoint, err)
 				return
 			}
-			list.all = append(list.all, status{endpoint, r})
+			list.all = append(list.all, endpointStatusResult{endpoint, r})
 		})
 	if err != nil {
 		return err
 	}
-	if err := c.show(list); err != nil || last == nil {
+	if err := c.printResult(list); err != nil || last == nil {
 		return err
 	}
-	return &exit{exitError, nil}
+	return &statusError{exitError, nil}
 }
 
-func (c *ctl) endpointHash(cmd *command, cluster bool, revision int64) error {
-	var list hashes
-	last, err := each(c, cmd, cluster, &raft.HashKVRequest{Revision: revision},
+func (c *invocation) endpointHash(cmd *command, cluster bool, revision int64) error {
+	var list hashList
+	last, err := forEachEndpoint(c, cmd, cluster, &raft.HashKVRequest{Revision: revision},
 		func(endpoint string, r *raft.HashKVResponse, _ time.Duration, err error) {
 			if err != nil {
 				c.Failf(0, "Failed to get the hash of endpoint %s (%v)", endpoint, err)
 				return
 			}
-			list = append(list, hash{endpoint, r})
+			list = append(list, endpointHashResult{endpoint, r})
 		})
 	if err != nil {
 		return err
 	}
-	if err := c.show(list); err != nil {
+	if err := c.printResult(list); err != nil {
 		return err
 	}
 	return last
@@ -116,7 +116,7 @@ func (c *ctl) endpointHash(cmd *command, cluster bool, revision int64) error {
 
 // endpointHealth checks all endpoints concurrently by reading a key and listing alarms. Results are printed in order of
 // arrival.
-func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
+func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 	s, err := c.configure(cmd)
 	if err != nil {
 		return err
@@ -126,18 +126,18 @@ func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
 		return err
 	}
 	s.logger = "client"
-	answers := sim.NewQueue[health](c.proc.Kernel())
+	answers := sim.NewQueue[endpointHealthResult](c.proc.Kernel())
 	for _, endpoint := range endpoints {
 		c.process.Go("health", func(p *sim.Proc) { answers.Put(c.healthOf(p, s, endpoint)) })
 	}
-	var list healths
+	var list healthList
 	sick := false
 	for range endpoints {
 		h, _ := answers.Get(c.proc, sim.Forever)
 		list = append(list, h)
 		sick = sick || h.Error != ""
 	}
-	if err := c.show(list); err != nil {
+	if err := c.printResult(list); err != nil {
 		return err
 	}
 	if sick {
@@ -146,17 +146,17 @@ func (c *ctl) endpointHealth(cmd *command, cluster bool) error {
 	return nil
 }
 
-func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
+func (c *invocation) healthOf(p *sim.Proc, s *clientSpec, endpoint string) endpointHealthResult {
 	client := c.dial(s, endpoint)
 	if c.minor < 3 || c.version == "3.3.10" { // the old clients among kubeadm's etcd versions; v3.3.15 already has the v3.4 client
 		if err := c.waitConnected(p, client); err != nil {
-			return health{Endpoint: endpoint, Error: err.Error(), unreachable: true}
+			return endpointHealthResult{Endpoint: endpoint, Error: err.Error(), unreachable: true}
 		}
 	}
 	began := p.Now()
-	deadline := began.Add(c.global.command)
-	_, err := client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.global.command)
-	h := health{Endpoint: endpoint, Took: p.Now().Sub(began).String()}
+	deadline := began.Add(c.global.commandTimeout)
+	_, err := client.Range(p, &raft.RangeRequest{Key: []byte("health")}, c.global.commandTimeout)
+	h := endpointHealthResult{Endpoint: endpoint, Took: p.Now().Sub(began).String()}
 	if err != nil {
 		h.Error = err.Error()
 		return h
@@ -177,7 +177,7 @@ func (c *ctl) healthOf(p *sim.Proc, s *spec, endpoint string) health {
 
 // Results of the endpoint subcommands.
 type (
-	health struct {
+	endpointHealthResult struct {
 		Endpoint string `json:"endpoint"`
 		Health   bool   `json:"health"`
 		Took     string `json:"took"`
@@ -185,30 +185,30 @@ type (
 
 		unreachable bool
 	}
-	healths []health
-	hash    struct {
+	healthList         []endpointHealthResult
+	endpointHashResult struct {
 		endpoint string
 		*raft.HashKVResponse
 	}
-	hashes []hash
-	status struct {
+	hashList             []endpointHashResult
+	endpointStatusResult struct {
 		endpoint string
 		*raft.StatusResponse
 	}
-	statuses struct {
-		all   []status
+	statusList struct {
+		all   []endpointStatusResult
 		minor int
 	}
 )
 
-func (list healths) table() (header []string, rows [][]string) {
+func (list healthList) table() (header []string, rows [][]string) {
 	for _, h := range list {
 		rows = append(rows, []string{h.Endpoint, strconv.FormatBool(h.Health), h.Took, h.Error})
 	}
 	return []string{"endpoint", "health", "took", "error"}, rows
 }
 
-func (list healths) simple(c *ctl) {
+func (list healthList) printSimple(c *invocation) {
 	for _, h := range list {
 		switch {
 		case h.Error == "":
@@ -221,32 +221,32 @@ func (list healths) simple(c *ctl) {
 	}
 }
 
-func (list healths) fields(c *ctl) {
+func (list healthList) printFields(c *invocation) {
 	for _, h := range list {
 		c.Printf("\"Endpoint\" : %q\n\"Health\" : %t\n\"Took\" : %s\n\"Error\" : %s\n\n", h.Endpoint, h.Health, h.Took,
 			h.Error)
 	}
 }
 
-func (list healths) json() any { return list }
+func (list healthList) jsonValue() any { return list }
 
-func (list hashes) table() (header []string, rows [][]string) {
+func (list hashList) table() (header []string, rows [][]string) {
 	for _, h := range list {
 		rows = append(rows, []string{h.endpoint, fmt.Sprint(h.Hash), fmt.Sprint(h.HashRevision)})
 	}
 	return []string{"endpoint", "hash", "hash_revision"}, rows
 }
 
-func (list hashes) simple(c *ctl) { c.printRows(list) }
+func (list hashList) printSimple(c *invocation) { c.printRows(list) }
 
-func (list hashes) fields(c *ctl) {
+func (list hashList) printFields(c *invocation) {
 	for _, h := range list {
-		c.headerFields(headerOf(h.Header))
+		c.printHeaderFields(headerOf(h.Header))
 		c.Printf("\"Endpoint\" : %q\n\"Hash\" : %d\n\"HashRevision\" : %d\n\n", h.endpoint, h.Hash, h.HashRevision)
 	}
 }
 
-func (list hashes) json() any {
+func (list hashList) jsonValue() any {
 	type answer struct {
 		Header          header `json:"header,omitempty"`
 		Hash            uint32 `json:"hash,omitempty"`
@@ -264,8 +264,8 @@ func (list hashes) json() any {
 	return all
 }
 
-func (list *statuses) table() (header []string, rows [][]string) {
-	columns := func(s *status) (row [][2]string) {
+func (list *statusList) table() (header []string, rows [][]string) {
+	columns := func(s *endpointStatusResult) (row [][2]string) {
 		add := func(since int, name string, value any) {
 			if list.minor >= since {
 				row = append(row, [2]string{name, fmt.Sprint(value)})
@@ -290,7 +290,7 @@ func (list *statuses) table() (header []string, rows [][]string) {
 		add(6, "downgrade enabled", false)
 		return row
 	}
-	for _, column := range columns(&status{"", &raft.StatusResponse{}}) {
+	for _, column := range columns(&endpointStatusResult{"", &raft.StatusResponse{}}) {
 		header = append(header, column[0])
 	}
 	for i := range list.all {
@@ -303,11 +303,11 @@ func (list *statuses) table() (header []string, rows [][]string) {
 	return header, rows
 }
 
-func (list *statuses) simple(c *ctl) { c.printRows(list) }
+func (list *statusList) printSimple(c *invocation) { c.printRows(list) }
 
-func (list *statuses) fields(c *ctl) {
+func (list *statusList) printFields(c *invocation) {
 	for _, s := range list.all {
-		c.headerFields(headerOf(s.Header))
+		c.printHeaderFields(headerOf(s.Header))
 		c.Printf("\"Version\" : %q\n", s.Version)
 		if list.minor >= 6 {
 			c.Printf("\"StorageVersion\" : %q\n", s.StorageVersion)
@@ -328,7 +328,7 @@ func (list *statuses) fields(c *ctl) {
 	}
 }
 
-func (list *statuses) json() any {
+func (list *statusList) jsonValue() any {
 	type answer struct {
 		Header         header    `json:"header,omitempty"`
 		Version        string    `json:"version,omitempty"`

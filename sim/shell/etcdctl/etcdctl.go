@@ -22,7 +22,7 @@ import (
 // out: users and roles, make-mirror, downgrade, DNS discovery, protobuf output.
 
 // invocation is the state of one run of etcdctl, etcdutl or etcd.
-type ctl struct {
+type invocation struct {
 	*program.Call
 	proc    *sim.Proc // the Proc of the program's own process, not the shell's
 	process *hardware.Process
@@ -34,7 +34,7 @@ type ctl struct {
 	advice         program.Advice // advice to print when the program exits
 	advised        bool           // the advice has been printed
 	handshakeError error          // the error of the last connection that a member accepted but refused to serve
-	hangs          bool           // the command waits for a connection without a timeout
+	waitsForever   bool           // the command waits for a connection without a timeout
 }
 
 // Exit statuses (pkg/cobrautl/error.go).
@@ -48,37 +48,37 @@ const (
 )
 
 // statusError is an error that makes the program exit with a given status. err is printed unless it is nil.
-type exit struct {
+type statusError struct {
 	status int
 	err    error
 }
 
-func (e *exit) Error() string { return fmt.Sprint(e.err) }
+func (e *statusError) Error() string { return fmt.Sprint(e.err) }
 
 func exitf(status int, format string, args ...any) error {
-	return &exit{status, fmt.Errorf(format, args...)}
+	return &statusError{status, fmt.Errorf(format, args...)}
 }
 
 // startupDelay is the time that the programs take to start. The real ones took 0.04s to reject invalid arguments
 // (measured in truth/etcd).
-const startup = 40 * time.Millisecond
+const startupDelay = 40 * time.Millisecond
 
 // Programs returns the etcdctl, etcdutl and etcd commands.
 func Programs() []*program.Program {
 	return []*program.Program{
 		{Name: "etcdctl", Usage: "etcdctl COMMAND ...", Help: "talk to the members of etcd",
-			Run: func(c *program.Call) int { return start(c, "etcdctl", (*ctl).etcdctl) }},
+			Run: func(c *program.Call) int { return start(c, "etcdctl", (*invocation).etcdctl) }},
 		{Name: "etcdutl", Usage: "etcdutl COMMAND ...", Help: "work on etcd's files, offline; from etcd v3.5 on",
-			Run: func(c *program.Call) int { return start(c, "etcdutl", (*ctl).etcdutl) }},
+			Run: func(c *program.Call) int { return start(c, "etcdutl", (*invocation).etcdutl) }},
 		{Name: "etcd", Usage: "etcd [FLAGS]", Help: "run an etcd member in the foreground",
-			Run: func(c *program.Call) int { return start(c, "etcd", (*ctl).etcd) }},
+			Run: func(c *program.Call) int { return start(c, "etcd", (*invocation).etcd) }},
 	}
 }
 
-func start(call *program.Call, name string, run func(*ctl) int) int {
+func start(call *program.Call, name string, run func(*invocation) int) int {
 	release, err := api.ParseRelease(admin.Of(call.Env).Spec().Kubernetes)
 	sim.Assert(err == nil, "a cluster of no release: %v", err)
-	c := &ctl{Call: call, version: release.EtcdVersion()}
+	c := &invocation{Call: call, version: release.EtcdVersion()}
 	if b := packages.BinaryAt(call.Env.Machine, packages.BinDir+name); b != nil && b.Name == name {
 		c.version = b.Etcd
 	}
@@ -88,9 +88,9 @@ func start(call *program.Call, name string, run func(*ctl) int) int {
 		c.adviseAtExit(program.ExitNotFound)
 		return program.ExitNotFound
 	}
-	return call.External(name, func(p *hardware.Process, proc *sim.Proc) int {
+	return call.RunAsProcess(name, func(p *hardware.Process, proc *sim.Proc) int {
 		c.process, c.proc = p, proc
-		proc.Sleep(startup)
+		proc.Sleep(startupDelay)
 		status := run(c)
 		c.adviseAtExit(status)
 		return status
@@ -98,19 +98,19 @@ func start(call *program.Call, name string, run func(*ctl) int) int {
 }
 
 // etcdctl runs the etcdctl program. Up to v3.5, ETCDCTL_API selects the API version.
-func (c *ctl) etcdctl() int {
+func (c *invocation) etcdctl() int {
 	version, set := c.Env.Getenv("ETCDCTL_API")
 	if c.minor < 6 && (version == "2" || !set && c.minor < 4) {
-		return c.second()
+		return c.runV2API()
 	}
 	if c.minor < 6 && set && version != "3" && version != "" {
 		return c.Failf(exitError, "unsupported API version: %s", version)
 	}
-	return c.execute(c.tree())
+	return c.execute(c.rootCommand())
 }
 
 // rootCommand builds etcdctl's command tree.
-func (c *ctl) tree() *command {
+func (c *invocation) rootCommand() *command {
 	root := &command{Use: "etcdctl", Short: "A simple command line client for etcd3.",
 		SuggestFor: []string{"etcdctl"}}
 	c.global.define(root.PersistentFlags(), c.minor)
@@ -118,7 +118,7 @@ func (c *ctl) tree() *command {
 		c.alarmCommand(), c.defragCommand(), c.endpointCommand(), c.moveLeaderCommand(), c.watchCommand(),
 		c.versionCommand("etcdctl"), c.leaseCommand(), c.memberCommand(), c.snapshotCommand(),
 		c.lockCommand(), c.electCommand())
-	c.addOthers(root)
+	c.addUnmodeledCommands(root)
 	root.SetUsageFunc(c.usage)
 	root.SetHelpFunc(func(cmd *command, _ []string) { c.Printf("%s", cmd.UsageString()) })
 	return root
@@ -126,14 +126,14 @@ func (c *ctl) tree() *command {
 
 // Complete returns completion candidates for an etcdctl command line, given the preceding words and the partial word
 // prefix.
-func Complete(before []string, begun string) []string {
-	c := &ctl{Call: &program.Call{}, minor: 6} // use the newest release, which has the most commands and flags
-	cmd, _, err := c.tree().Find(before)
+func Complete(before []string, prefix string) []string {
+	c := &invocation{Call: &program.Call{}, minor: 6} // use the newest release, which has the most commands and flags
+	cmd, _, err := c.rootCommand().Find(before)
 	if err != nil {
 		return nil
 	}
 	var words []string
-	if strings.HasPrefix(begun, "-") {
+	if strings.HasPrefix(prefix, "-") {
 		note := func(f *pflag.Flag) { words = append(words, "--"+f.Name) }
 		cmd.Flags().VisitAll(note)
 		cmd.InheritedFlags().VisitAll(note)
@@ -149,12 +149,12 @@ func Complete(before []string, begun string) []string {
 
 // runV2API stands in for etcdctl with the v2 API, whose store is separate from the one that Kubernetes uses. Only
 // --version succeeds.
-func (c *ctl) second() int {
+func (c *invocation) runV2API() int {
 	if len(c.Args) > 1 && (c.Args[1] == "--version" || c.Args[1] == "-v") {
 		c.Printf("etcdctl version: %s\nAPI version: 2\n", c.version)
 		return 0
 	}
-	c.advice = c.asTyped().Client(advice.NeedsAPI3, nil)
+	c.advice = c.adviceCall().Client(advice.NeedsAPI3, nil)
 	for _, arg := range c.Args[1:] {
 		if !strings.HasPrefix(arg, "-") {
 			if arg == "snapshot" || arg == "endpoint" || arg == "del" || arg == "put" {
@@ -168,34 +168,34 @@ func (c *ctl) second() int {
 }
 
 // execute parses the arguments and runs the selected command.
-func (c *ctl) execute(root *command) int {
+func (c *invocation) execute(root *command) int {
 	root.SetArgs(c.Args[1:])
 	root.SetOut(c.Stderr) // by default, cobra writes everything except help to stderr
 	root.SetErr(c.Stderr)
-	shorten(root)
+	addPrefixAliases(root)
 	cmd, err := root.ExecuteC()
 	if err == nil {
 		return c.status
 	}
 	if c.minor < 5 { // these releases print the error a second time, after the usage
-		c.end(err)
+		c.reportError(err)
 	}
 	c.adviseOnUnknownFlag(cmd, err)
 	return exitError
 }
 
 // run adapts a function that returns an error to a cobra Run function that sets the exit status.
-func (c *ctl) run(fn func(cmd *command, args []string) error) func(*command, []string) {
-	return func(cmd *command, args []string) { c.end(fn(cmd, args)) }
+func (c *invocation) run(fn func(cmd *command, args []string) error) func(*command, []string) {
+	return func(cmd *command, args []string) { c.reportError(fn(cmd, args)) }
 }
 
 // reportError prints err, if it is not nil, and sets the exit status accordingly.
-func (c *ctl) end(err error) {
+func (c *invocation) reportError(err error) {
 	if err == nil {
 		return
 	}
 	c.status = exitError
-	var e *exit
+	var e *statusError
 	if errors.As(err, &e) {
 		c.status, err = e.status, e.err
 	}
@@ -208,17 +208,17 @@ func (c *ctl) end(err error) {
 	}
 }
 
-func (c *ctl) versionCommand(program string) *command {
+func (c *invocation) versionCommand(program string) *command {
 	return &command{Use: "version", Short: "Prints the version of " + program, Run: func(*command, []string) {
 		c.Printf("%s version: %s\nAPI version: %s\n", program, c.version, c.apiVersion())
 	}}
 }
 
-func (c *ctl) apiVersion() string { return fmt.Sprintf("3.%d", c.minor) }
+func (c *invocation) apiVersion() string { return fmt.Sprintf("3.%d", c.minor) }
 
 // addPrefixAliases lets commands be abbreviated to any unambiguous prefix. It replaces cobra.EnablePrefixMatching,
 // which is a process-wide setting.
-func shorten(parent *command) {
+func addPrefixAliases(parent *command) {
 	counts := map[string]int{}
 	for _, cmd := range parent.Commands() {
 		for i := range cmd.Name() {
@@ -231,6 +231,6 @@ func shorten(parent *command) {
 				cmd.Aliases = append(cmd.Aliases, part)
 			}
 		}
-		shorten(cmd)
+		addPrefixAliases(cmd)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // Models etcdutl (go.etcd.io/etcd/etcdutl/v3: etcdutl/*_command.go, snapshot/v3_snapshot.go, v3.6). Leaves out:
 // migrate, shell completion.
 
-func (c *ctl) etcdutl() int {
+func (c *invocation) etcdutl() int {
 	root := &command{Use: "etcdutl", Short: "An administrative command line tool for etcd3.",
 		SuggestFor: []string{"etcdutl"}}
 	root.PersistentFlags().StringVarP(&c.global.output, "write-out", "w", "simple",
@@ -31,12 +31,12 @@ func (c *ctl) etcdutl() int {
 	if c.minor >= 6 {
 		root.AddCommand(c.hashKVCommand())
 	}
-	c.addUnmodelled(root)
+	c.addUnmodeledEtcdutlCommands(root)
 	root.SetHelpFunc(func(cmd *command, _ []string) { c.Printf("%s", cmd.UsageString()) })
 	root.SetUsageFunc(func(cmd *command) error {
 		// Hide the optional methods of flag values: etcd's pflag predates v1.1, which changed the help for flags without a
 		// value.
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Value = struct{ value }{f.Value} })
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Value = struct{ flagValue }{f.Value} })
 		cmd.Aliases = nil // the real help does not list the prefix aliases
 		root.SetUsageFunc(nil)
 		return cmd.Usage()
@@ -46,7 +46,7 @@ func (c *ctl) etcdutl() int {
 
 // addUnmodeledEtcdutlCommands adds stubs for the etcdutl commands that are not modeled. They appear in the help and
 // fail when run.
-func (c *ctl) addUnmodelled(root *command) {
+func (c *invocation) addUnmodeledEtcdutlCommands(root *command) {
 	refuse := c.run(func(cmd *command, _ []string) error {
 		return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 	})
@@ -65,7 +65,7 @@ func (c *ctl) addUnmodelled(root *command) {
 	root.AddCommand(migrate)
 }
 
-func (c *ctl) statusCommand() *command {
+func (c *invocation) statusCommand() *command {
 	return &command{Use: "status <filename>", Short: "Gets backend snapshot status of a given file", Long: `When ` +
 		`--write-out is set to simple, this command prints out comma-separated status lists for each endpoint.
 The items in the lists are hash, revision, total keys, total size.
@@ -73,21 +73,21 @@ The items in the lists are hash, revision, total keys, total size.
 		if len(args) != 1 {
 			return exitf(exitBadArgs, "snapshot status requires exactly one argument")
 		}
-		db, err := c.open(args[0], "stat")
+		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
 		}
-		s := &fileStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.Records(), TotalSize: db.PagesSize(),
+		s := &snapshotStatus{Hash: db.Hash(), Revision: db.Revision(), TotalKey: db.Records(), TotalSize: db.PagesSize(),
 			minor: c.minor}
 		if c.minor >= 6 {
 			s.TotalKey, s.Version = db.Keys(), db.Version()
 		}
-		return c.show(s)
+		return c.printResult(s)
 	})}
 }
 
 // snapshotStatus is the result of snapshot status.
-type fileStatus struct {
+type snapshotStatus struct {
 	Hash      uint32 `json:"hash"`
 	Revision  int64  `json:"revision"`
 	TotalKey  int    `json:"totalKey"`
@@ -96,7 +96,7 @@ type fileStatus struct {
 	minor     int
 }
 
-func (s *fileStatus) table() (header []string, rows [][]string) {
+func (s *snapshotStatus) table() (header []string, rows [][]string) {
 	header = []string{"hash", "revision", "total keys", "total size", "version"}
 	row := []string{fmt.Sprintf("%x", s.Hash), fmt.Sprint(s.Revision), fmt.Sprint(s.TotalKey),
 		humanize.Bytes(uint64(s.TotalSize)), s.Version}
@@ -106,9 +106,9 @@ func (s *fileStatus) table() (header []string, rows [][]string) {
 	return header, [][]string{row}
 }
 
-func (s *fileStatus) simple(c *ctl) { c.printRows(s) }
+func (s *snapshotStatus) printSimple(c *invocation) { c.printRows(s) }
 
-func (s *fileStatus) fields(c *ctl) {
+func (s *snapshotStatus) printFields(c *invocation) {
 	c.Printf("\"Hash\" : %d\n\"Revision\" : %d\n\"Keys\" : %d\n\"Size\" : %d\n", s.Hash, s.Revision, s.TotalKey,
 		s.TotalSize)
 	if s.minor >= 6 {
@@ -116,7 +116,7 @@ func (s *fileStatus) fields(c *ctl) {
 	}
 }
 
-func (s *fileStatus) json() any {
+func (s *snapshotStatus) jsonValue() any {
 	if s.minor >= 6 {
 		return s
 	}
@@ -129,9 +129,9 @@ func (s *fileStatus) json() any {
 }
 
 // defaultMmapSize is the default of --initial-memory-map-size (storage/backend/config_default.go).
-const mapSize = 10 << 30
+const defaultMmapSize = 10 << 30
 
-func (c *ctl) restoreCommand() *command {
+func (c *invocation) restoreCommand() *command {
 	const cluster, peer = "default=http://localhost:2380", "http://localhost:2380"
 	cmd := &command{Use: "restore <filename> --data-dir {output dir} [options]",
 		Short: "Restores an etcd member snapshot to an etcd directory"}
@@ -147,10 +147,10 @@ func (c *ctl) restoreCommand() *command {
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false,
 		"Ignore snapshot integrity hash value (required if copied from data directory)")
 	if c.minor >= 5 {
-		f.Uint64("initial-memory-map-size", mapSize, "Initial memory map size of the database in bytes. It uses the default "+
+		f.Uint64("initial-memory-map-size", defaultMmapSize, "Initial memory map size of the database in bytes. It uses the default "+
 			"value if not defined or defined to 0")
 		f.Int64Var(&r.BumpRevision, "bump-revision", 0, "How much to increase the latest revision after restore")
-		f.Lookup("bump-revision").Value = &unsigned{f.Lookup("bump-revision").Value}
+		f.Lookup("bump-revision").Value = &unsignedValue{f.Lookup("bump-revision").Value}
 		f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Mark the latest revision after restore as the point of "+
 			"scheduled compaction (required if --bump-revision > 0, disallowed otherwise)")
 	}
@@ -174,15 +174,15 @@ func (c *ctl) restoreCommand() *command {
 		}
 		// Up to v3.3, the exit status distinguishes invalid flags from invalid files.
 		if raft.CheckInitialCluster(r.Name, r.InitialCluster, r.AdvertisePeerURLs) != nil {
-			return &exit{exitBadArgs, err}
+			return &statusError{exitBadArgs, err}
 		}
-		return &exit{exitInvalidInput, err}
+		return &statusError{exitInvalidInput, err}
 	})
 	return cmd
 }
 
 // restore writes a member's data directory from a saved snapshot.
-func (c *ctl) restore(name string, config raft.RestoreConfig) error {
+func (c *invocation) restore(name string, config raft.RestoreConfig) error {
 	r, err := raft.PrepareRestore(c.Env.Machine.Disk(), config)
 	if err != nil {
 		return err
@@ -192,9 +192,9 @@ func (c *ctl) restore(name string, config raft.RestoreConfig) error {
 		wal = config.DataDir + "/member/wal"
 	}
 	where := fmt.Sprintf(`{"path": %q, "wal-dir": %q, "data-dir": %q, "snap-dir": %q, "initial-memory-map-size": %d}`,
-		name, wal, config.DataDir, config.DataDir+"/member/snap", mapSize)
-	c.note(c.at("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
-	file, err := c.open(name, "open")
+		name, wal, config.DataDir, config.DataDir+"/member/snap", defaultMmapSize)
+	c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 305, 265), "restoring snapshot", where)
+	file, err := c.openDatabase(name, "open")
 	if size := c.Env.Machine.Disk().Size(c.Env.Path(name)); err != nil && size > 0 && size%512 != sha256.Size &&
 		!config.SkipHashCheck { // a snapshot consists of whole pages followed by a hash
 		return raft.ErrNoHash
@@ -207,29 +207,29 @@ func (c *ctl) restore(name string, config raft.RestoreConfig) error {
 	}
 	c.proc.Sleep(time.Duration(file.Size()) * time.Second / copyBandwidth)
 	db := config.DataDir + "/member/snap/db"
-	c.noteOpened(db, mapSize)
+	c.logDBOpened(db, defaultMmapSize)
 	trimmer := "schema/membership.go"
 	if c.minor < 6 {
 		trimmer = "membership/store.go"
 	}
-	c.note(trimmer+":138", "Trimming membership information from the backend...", "")
-	c.noteOpened(db, mapSize)
+	c.logInfo(trimmer+":138", "Trimming membership information from the backend...", "")
+	c.logDBOpened(db, defaultMmapSize)
 	if config.BumpRevision > 0 {
 		latest := file.Revision()
-		c.note(c.at("snapshot/v3_snapshot.go", 396, 356), "bumping latest revision",
+		c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 396, 356), "bumping latest revision",
 			fmt.Sprintf(`{"latest-revision": %d, "bump-amount": %d, "new-latest-revision": %d}`, latest, config.BumpRevision,
 				latest+config.BumpRevision))
-		c.note(c.at("snapshot/v3_snapshot.go", 413, 373), "marking revision compacted",
+		c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 413, 373), "marking revision compacted",
 			fmt.Sprintf(`{"revision": %d}`, latest+config.BumpRevision))
-		c.noteOpened(db, mapSize)
+		c.logDBOpened(db, defaultMmapSize)
 	}
 	for _, m := range r.Members() {
-		c.note(c.at("membership/cluster.go", 424, 421), "added member", fmt.Sprintf(`{"cluster-id": "%x", `+
+		c.logInfo(c.sourceLocation("membership/cluster.go", 424, 421), "added member", fmt.Sprintf(`{"cluster-id": "%x", `+
 			`"local-member-id": "0", "added-peer-id": "%x", "added-peer-peer-urls": ["%s"], "added-peer-is-learner": false}`,
 			r.ClusterID(), m.ID, strings.Join(m.PeerURLs, `", "`)))
 	}
-	c.noteOpened(db, mapSize)
-	c.note(c.at("snapshot/v3_snapshot.go", 333, 293), "restored snapshot", where)
+	c.logDBOpened(db, defaultMmapSize)
+	c.logInfo(c.sourceLocation("snapshot/v3_snapshot.go", 333, 293), "restored snapshot", where)
 	return nil
 }
 
@@ -238,25 +238,25 @@ func (c *ctl) restore(name string, config raft.RestoreConfig) error {
 const copyBandwidth = 200 << 20
 
 // unsignedValue wraps a flag value to reject negative numbers.
-type unsigned struct{ value }
+type unsignedValue struct{ flagValue }
 
-type value interface {
+type flagValue interface {
 	String() string
 	Set(text string) error
 	Type() string
 }
 
-func (u *unsigned) Type() string { return "uint" }
+func (u *unsignedValue) Type() string { return "uint" }
 
-func (u *unsigned) Set(text string) error {
+func (u *unsignedValue) Set(text string) error {
 	if strings.HasPrefix(text, "-") {
 		return fmt.Errorf("strconv.ParseUint: parsing %q: invalid syntax", text)
 	}
-	return u.value.Set(text)
+	return u.flagValue.Set(text)
 }
 
 // logInfo writes an info line in etcdutl's human-readable log format. fields is a JSON object, or "".
-func (c *ctl) note(caller, message, fields string) {
+func (c *invocation) logInfo(caller, message, fields string) {
 	if c.minor < 5 { // before v3.5, use etcdctl's JSON log format; before v3.4 nothing is logged
 		var more map[string]any
 		_ = json.Unmarshal([]byte(fields), &more) // ignore the error: fields may be empty
@@ -275,57 +275,57 @@ func (c *ctl) note(caller, message, fields string) {
 }
 
 // logDBOpened writes the lines that bbolt logs when it opens a file.
-func (c *ctl) noteOpened(db string, size int64) {
+func (c *invocation) logDBOpened(db string, size int64) {
 	if c.minor < 6 {
 		return
 	}
-	c.noteOpening("backend/backend.go:203", db, size)
-	c.note("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+db+") successfully")
+	c.logDBOpening("backend/backend.go:203", db, size)
+	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+db+") successfully")
 }
 
-func (c *ctl) noteOpening(caller, db string, size int64) {
-	c.note("bbolt", caller, fmt.Sprintf("Opening db file (%s) with mode -rw------- and with options: {Timeout: 0s, "+
+func (c *invocation) logDBOpening(caller, db string, size int64) {
+	c.logInfo("bbolt", caller, fmt.Sprintf("Opening db file (%s) with mode -rw------- and with options: {Timeout: 0s, "+
 		"NoGrowSync: false, NoFreelistSync: true, PreLoadFreelist: false, FreelistType: , ReadOnly: false, MmapFlags: 8000, "+
-		"InitialMmapSize: %d, PageSize: 0, NoSync: false, OpenFile: 0x0, Mlock: false, Logger: %#x}", db, size, c.pointer()))
+		"InitialMmapSize: %d, PageSize: 0, NoSync: false, OpenFile: 0x0, Mlock: false, Logger: %#x}", db, size, c.fakePointer()))
 }
 
-func (c *ctl) hashKVCommand() *command {
+func (c *invocation) hashKVCommand() *command {
 	cmd := &command{Use: "hashkv <filename>", Short: "Prints the KV history hash of a given file",
-		Args: exactlyOne}
+		Args: exactlyOneArg}
 	revision := cmd.Flags().Int64("rev", 0, "maximum revision to hash (default: latest revision)")
 	cmd.Run = c.run(func(_ *command, args []string) error {
-		db, err := c.open(args[0], "stat")
+		db, err := c.openDatabase(args[0], "stat")
 		if err != nil {
 			return err
 		}
 		hash, err := db.HashKV(*revision)
 		if errors.Is(err, raft.ErrLeased) {
 			c.Failf(0, "panic: %v\n\ngoroutine 1 [running]:", err)
-			return &exit{2, nil}
+			return &statusError{2, nil}
 		}
 		if err != nil {
 			return err
 		}
-		return c.show((*fileHash)(hash))
+		return c.printResult((*hashKVResult)(hash))
 	})
 	return cmd
 }
 
-type fileHash raft.HashKVResponse
+type hashKVResult raft.HashKVResponse
 
-func (h *fileHash) table() (header []string, rows [][]string) {
+func (h *hashKVResult) table() (header []string, rows [][]string) {
 	return []string{"hash", "hash revision", "compact revision"},
 		[][]string{{fmt.Sprint(h.Hash), fmt.Sprint(h.HashRevision), fmt.Sprint(h.CompactRevision)}}
 }
 
-func (h *fileHash) simple(c *ctl) { c.printRows(h) }
+func (h *hashKVResult) printSimple(c *invocation) { c.printRows(h) }
 
-func (h *fileHash) fields(c *ctl) {
+func (h *hashKVResult) printFields(c *invocation) {
 	c.Printf("\"Hash\" : %d\n\"Hash revision\" : %d\n\"Compact revision\" : %d\n", h.Hash, h.HashRevision,
 		h.CompactRevision)
 }
 
-func (h *fileHash) json() any {
+func (h *hashKVResult) jsonValue() any {
 	return struct {
 		Hash            uint32 `json:"hash"`
 		HashRevision    int64  `json:"hashRevision"`
@@ -333,7 +333,7 @@ func (h *fileHash) json() any {
 	}{h.Hash, h.HashRevision, h.CompactRevision}
 }
 
-func (c *ctl) offlineDefragCommand() *command {
+func (c *invocation) offlineDefragCommand() *command {
 	cmd := &command{Use: "defrag", Short: "Defragments the storage of the etcd"}
 	dir := cmd.Flags().String("data-dir", "", "Required. Defragments a data directory not in use by etcd.")
 	_ = cmd.MarkFlagRequired("data-dir") // cannot fail: the flag is defined above
@@ -347,22 +347,22 @@ func (c *ctl) offlineDefragCommand() *command {
 }
 
 // defragFile defragments the database in a data directory. If a member is using it, defragFile waits for the file lock.
-func (c *ctl) defragFile(dir string) error {
+func (c *invocation) defragFile(dir string) error {
 	file := path.Join(dir, "member/snap/db")
 	full := c.Env.Path(file)
-	if !c.Env.Machine.Disk().Exists(full) && !raft.InUse(c.Env.Machine, full) {
+	if !c.Env.Machine.Disk().Exists(full) && !raft.DatabaseInUse(c.Env.Machine, full) {
 		return fmt.Errorf("stat %s: no such file or directory", file)
 	}
-	c.noteOpening("backend/backend.go:203", file, mapSize)
-	for waited := time.Duration(0); raft.InUse(c.Env.Machine, full); waited += lockRetry {
+	c.logDBOpening("backend/backend.go:203", file, defaultMmapSize)
+	for waited := time.Duration(0); raft.DatabaseInUse(c.Env.Machine, full); waited += lockRetryInterval {
 		if waited == time.Second {
 			c.Failf(0, "waiting for etcd to close and release its lock on %q. To defrag a running etcd instance, use `etcdctl "+
 				"defrag` instead.", file)
 		}
-		c.proc.Sleep(lockRetry)
+		c.proc.Sleep(lockRetryInterval)
 	}
-	c.note("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
-	db, err := c.open(file, "stat")
+	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
+	db, err := c.openDatabase(file, "stat")
 	if err != nil {
 		return err
 	}
@@ -370,17 +370,17 @@ func (c *ctl) defragFile(dir string) error {
 	before := fmt.Sprintf(`"current-db-size-bytes": %d, "current-db-size": %q, "current-db-size-in-use-bytes": %d, `+
 		`"current-db-size-in-use": %q`, db.PagesSize(), humanize.Bytes(uint64(db.PagesSize())), db.SizeInUse(),
 		humanize.Bytes(uint64(db.SizeInUse())))
-	c.note("backend/backend.go:522", "defragmenting", fmt.Sprintf(`{"path": %q, %s}`, file, before))
-	c.noteOpening("backend/backend.go:574", file, mapSize)
+	c.logInfo("backend/backend.go:522", "defragmenting", fmt.Sprintf(`{"path": %q, %s}`, file, before))
+	c.logDBOpening("backend/backend.go:574", file, defaultMmapSize)
 	smaller := db.Defragmented()
 	c.proc.Sleep(time.Duration(smaller.Size()) * time.Second / copyBandwidth)
 	if err := c.Env.Machine.Disk().Write(full, smaller); err != nil {
 		return err
 	}
-	c.sync(full)
-	c.note("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
+	c.syncFile(full)
+	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
 	size, inUse := smaller.PagesSize(), smaller.SizeInUse()
-	c.note("backend/backend.go:592", "finished defragmenting directory", fmt.Sprintf(`{"path": %q, `+
+	c.logInfo("backend/backend.go:592", "finished defragmenting directory", fmt.Sprintf(`{"path": %q, `+
 		`"current-db-size-bytes-diff": %d, "current-db-size-bytes": %d, "current-db-size": %q, `+
 		`"current-db-size-in-use-bytes-diff": %d, "current-db-size-in-use-bytes": %d, "current-db-size-in-use": %q, `+
 		`"took": %q}`, file, size-db.PagesSize(), size, humanize.Bytes(uint64(size)), inUse-db.SizeInUse(), inUse,
@@ -389,4 +389,4 @@ func (c *ctl) defragFile(dir string) error {
 }
 
 // lockRetryInterval is the delay between bbolt's attempts to lock a file (flockRetryTimeout in bbolt/bolt_unix.go).
-const lockRetry = 50 * time.Millisecond
+const lockRetryInterval = 50 * time.Millisecond

@@ -23,7 +23,7 @@ type operation struct {
 
 // parseKeyRange returns the key range that the arguments select: one key, a range, a prefix, or all keys from a given
 // one.
-func rangeEnd(args []string, prefix, fromKey bool) (key, end []byte, err error) {
+func parseKeyRange(args []string, prefix, fromKey bool) (key, end []byte, err error) {
 	key = []byte(args[0])
 	if prefix && fromKey {
 		return nil, nil, exitf(exitBadArgs,
@@ -95,13 +95,13 @@ func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	if len(args) == 0 {
 		return exitf(exitBadArgs, "get command needs one argument as key and an optional argument as range_end")
 	}
-	if r.Key, r.RangeEnd, err = rangeEnd(args, g.prefix, g.fromKey); err != nil {
+	if r.Key, r.RangeEnd, err = parseKeyRange(args, g.prefix, g.fromKey); err != nil {
 		return err
 	}
 	if r.KeysOnly && g.countOnly {
 		return exitf(exitBadArgs, "`--keys-only` and `--count-only` cannot be set at the same time, choose one")
 	}
-	if r.Serializable, err = serializable(g.consistency); err != nil {
+	if r.Serializable, err = isSerializable(g.consistency); err != nil {
 		return err
 	}
 	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order)) // in the order of the raft.SortOrder constants
@@ -127,21 +127,21 @@ func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	return nil
 }
 
-func serializable(consistency string) (bool, error) {
+func isSerializable(consistency string) (bool, error) {
 	if consistency != "s" && consistency != "l" {
 		return false, exitf(exitBadFeature, "unknown consistency flag %q", consistency)
 	}
 	return consistency == "s", nil
 }
 
-func (c *ctl) getCommand() *command {
+func (c *invocation) getCommand() *command {
 	get, flags := getOperation()
 	get.command.Run = c.run(func(cmd *command, args []string) error {
 		op, err := get.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := ask[*raft.RangeResponse](c, cmd, op.Range, c.global.command)
+		r, err := connectAndSend[*raft.RangeResponse](c, cmd, op.Range, c.global.commandTimeout)
 		switch {
 		case err != nil:
 			return err
@@ -150,12 +150,12 @@ func (c *ctl) getCommand() *command {
 		case flags.valueOnly && c.global.output != "simple":
 			return exitf(exitBadArgs, "print-value-only is only for `--write-out=simple`")
 		}
-		return c.show(&gotten{r, flags.valueOnly})
+		return c.printResult(&getResult{r, flags.valueOnly})
 	})
 	return get.command
 }
 
-func (c *ctl) putOperation() operation {
+func (c *invocation) putOperation() operation {
 	cmd := &command{Use: "put [options] <key> <value> (<value> can also be given from stdin)",
 		Short: "Puts the given key into the store", Long: `
 Puts the given key into the store.
@@ -190,7 +190,7 @@ will store the content of the file to <key>.
 			r.Value = []byte(args[1])
 		case len(args) == 1 && r.IgnoreValue:
 		case len(args) == 1:
-			r.Value = []byte(c.Stdin.All(c.proc))
+			r.Value = []byte(c.Stdin.ReadAll(c.proc))
 		}
 		if len(args) == 0 || len(args) == 1 && !r.IgnoreValue && len(r.Value) == 0 {
 			return op, exitf(exitBadArgs, "put command needs 1 argument and input from stdin or 2 arguments")
@@ -199,7 +199,7 @@ will store the content of the file to <key>.
 		if r.Lease, err = strconv.ParseInt(*lease, 16, 64); err != nil {
 			return op, exitf(exitBadArgs, "bad lease ID (%w), expecting ID in Hex", err)
 		}
-		if err := c.readable(args[0], r.Value); err != nil && !r.IgnoreValue {
+		if err := c.checkDecodable(args[0], r.Value); err != nil && !r.IgnoreValue {
 			return op, exitf(exitError, "%w", err)
 		}
 		return raft.RequestOp{Put: r}, nil
@@ -207,42 +207,42 @@ will store the content of the file to <key>.
 }
 
 // checkDecodable returns an error if API servers could not decode the value at the given key.
-func (c *ctl) readable(key string, value []byte) error {
+func (c *invocation) checkDecodable(key string, value []byte) error {
 	if admin.Of(c.Env).Spec().ControlPlanes == 0 { // a standalone etcd cluster has no API servers
 		return nil
 	}
 	return api.CodecOf(c.proc.Kernel()).Admit(key, value)
 }
 
-func (c *ctl) putCommand() *command {
+func (c *invocation) putCommand() *command {
 	put := c.putOperation()
 	put.command.Run = c.run(func(cmd *command, args []string) error {
 		op, err := put.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := ask[*raft.PutResponse](c, cmd, op.Put, c.global.command)
+		r, err := connectAndSend[*raft.PutResponse](c, cmd, op.Put, c.global.commandTimeout)
 		if err != nil {
 			return err
 		}
-		return c.show((*written)(r))
+		return c.printResult((*putResult)(r))
 	})
 	return put.command
 }
 
-func (c *ctl) delOperation() operation {
+func (c *invocation) delOperation() operation {
 	cmd := &command{Use: "del [options] <key> [range_end]",
 		Short: "Removes the specified key or range of keys [key, range_end)"}
 	r, f := &raft.DeleteRangeRequest{}, cmd.Flags()
 	prefix := f.Bool("prefix", false, "delete keys with matching prefix")
 	f.BoolVar(&r.PrevKv, "prev-kv", false, "return deleted key-value pairs")
 	fromKey := f.Bool("from-key", false, "delete keys that are greater than or equal to the given key using byte compare")
-	whole := addRange(f, c.minor)
+	whole := addRangeFlag(f, c.minor)
 	return operation{cmd, func(args []string) (op raft.RequestOp, err error) {
 		if len(args) == 0 || len(args) > 2 {
 			return op, exitf(exitBadArgs, "del command needs one argument as key and an optional argument as range_end")
 		}
-		if r.Key, r.RangeEnd, err = rangeEnd(args, *prefix, *fromKey); err != nil {
+		if r.Key, r.RangeEnd, err = parseKeyRange(args, *prefix, *fromKey); err != nil {
 			return op, err
 		}
 		if len(args) == 2 && !*whole {
@@ -255,7 +255,7 @@ func (c *ctl) delOperation() operation {
 }
 
 // addRangeFlag defines --range. Without it, v3.6 pauses before deleting a range.
-func addRange(f *pflag.FlagSet, minor int) *bool {
+func addRangeFlag(f *pflag.FlagSet, minor int) *bool {
 	if minor < 6 {
 		whole := true
 		return &whole
@@ -263,23 +263,23 @@ func addRange(f *pflag.FlagSet, minor int) *bool {
 	return f.Bool("range", false, "delete range of keys")
 }
 
-func (c *ctl) delCommand() *command {
+func (c *invocation) delCommand() *command {
 	del := c.delOperation()
 	del.command.Run = c.run(func(cmd *command, args []string) error {
 		op, err := del.request(args)
 		if err != nil {
 			return err
 		}
-		r, err := ask[*raft.DeleteRangeResponse](c, cmd, op.DeleteRange, c.global.command)
+		r, err := connectAndSend[*raft.DeleteRangeResponse](c, cmd, op.DeleteRange, c.global.commandTimeout)
 		if err != nil {
 			return err
 		}
-		return c.show((*deleted)(r))
+		return c.printResult((*deleteResult)(r))
 	})
 	return del.command
 }
 
-func (c *ctl) compactionCommand() *command {
+func (c *invocation) compactionCommand() *command {
 	cmd := &command{Use: "compaction [options] <revision>", Short: "Compacts the event history in etcd"}
 	physical := cmd.Flags().Bool("physical", false,
 		"'true' to wait for compaction to physically remove all old revisions")
@@ -292,7 +292,7 @@ func (c *ctl) compactionCommand() *command {
 			return err
 		}
 		request := &raft.CompactionRequest{Revision: revision, Physical: *physical}
-		if _, err := ask[*raft.CompactionResponse](c, cmd, request, c.global.command); err != nil {
+		if _, err := connectAndSend[*raft.CompactionResponse](c, cmd, request, c.global.commandTimeout); err != nil {
 			return err
 		}
 		c.Printf("compacted revision %d\n", revision)
@@ -303,77 +303,77 @@ func (c *ctl) compactionCommand() *command {
 
 // Printable results of get, put and del.
 type (
-	gotten struct {
+	getResult struct {
 		*raft.RangeResponse
 		valueOnly bool
 	}
-	written raft.PutResponse
-	deleted raft.DeleteRangeResponse
+	putResult    raft.PutResponse
+	deleteResult raft.DeleteRangeResponse
 )
 
-func (r *gotten) simple(c *ctl) {
+func (r *getResult) printSimple(c *invocation) {
 	for _, kv := range r.Kvs {
 		c.printKV(kv, r.valueOnly)
 	}
 }
 
-func (r *gotten) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *getResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	for _, kv := range r.Kvs {
-		c.kvFields("", kv)
+		c.printKVFields("", kv)
 	}
 	c.Printf("\"More\" : %t\n\"Count\" : %d\n", r.More, r.Count)
 }
 
-func (r *gotten) json() any {
+func (r *getResult) jsonValue() any {
 	return struct {
 		Header header      `json:"header,omitempty"`
 		Kvs    []*keyValue `json:"kvs,omitempty"`
 		More   bool        `json:"more,omitempty"`
 		Count  int64       `json:"count,omitempty"`
-	}{headerOf(r.Header), allJSON(r.Kvs), r.More, r.Count}
+	}{headerOf(r.Header), toKeyValuesJSON(r.Kvs), r.More, r.Count}
 }
 
-func (r *written) simple(c *ctl) {
+func (r *putResult) printSimple(c *invocation) {
 	c.Printf("OK\n")
 	if r.PrevKv != nil {
 		c.printKV(r.PrevKv, false)
 	}
 }
 
-func (r *written) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *putResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	if r.PrevKv != nil {
-		c.kvFields("Prev", r.PrevKv)
+		c.printKVFields("Prev", r.PrevKv)
 	}
 }
 
-func (r *written) json() any {
+func (r *putResult) jsonValue() any {
 	return struct {
 		Header header    `json:"header,omitempty"`
 		PrevKv *keyValue `json:"prev_kv,omitempty"`
-	}{headerOf(r.Header), jsonOf(r.PrevKv)}
+	}{headerOf(r.Header), toKeyValueJSON(r.PrevKv)}
 }
 
-func (r *deleted) simple(c *ctl) {
+func (r *deleteResult) printSimple(c *invocation) {
 	c.Printf("%d\n", r.Deleted)
 	for _, kv := range r.PrevKvs {
 		c.printKV(kv, false)
 	}
 }
 
-func (r *deleted) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *deleteResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	c.Printf("\"Deleted\" : %d\n", r.Deleted)
 	for _, kv := range r.PrevKvs {
-		c.kvFields("Prev", kv)
+		c.printKVFields("Prev", kv)
 	}
 }
 
-func (r *deleted) json() any {
+func (r *deleteResult) jsonValue() any {
 	return struct {
 		Header  header      `json:"header,omitempty"`
 		Deleted int64       `json:"deleted,omitempty"`
 		PrevKvs []*keyValue `json:"prev_kvs,omitempty"`
-	}{headerOf(r.Header), r.Deleted, allJSON(r.PrevKvs)}
+	}{headerOf(r.Header), r.Deleted, toKeyValuesJSON(r.PrevKvs)}
 }

@@ -10,7 +10,7 @@ import (
 
 // Models etcdctl lease (ctlv3/command/lease_command.go and client/v3/lease.go, v3.6).
 
-func (c *ctl) leaseCommand() *command {
+func (c *invocation) leaseCommand() *command {
 	lease := &command{Use: "lease <subcommand>", Short: "Lease related commands"}
 	ttl := &command{Use: "timetolive <leaseID> [options]", Short: "Get lease information"}
 	keys := ttl.Flags().Bool("keys", false, "Get keys attached to this lease")
@@ -26,7 +26,7 @@ func (c *ctl) leaseCommand() *command {
 	return lease
 }
 
-func leaseID(arg string) (int64, error) {
+func parseLeaseID(arg string) (int64, error) {
 	id, err := strconv.ParseInt(arg, 16, 64)
 	if err != nil {
 		return 0, exitf(exitBadArgs, "bad lease ID arg (%w), expecting ID in Hex", err)
@@ -34,7 +34,7 @@ func leaseID(arg string) (int64, error) {
 	return id, nil
 }
 
-func (c *ctl) leaseGrant(cmd *command, args []string) error {
+func (c *invocation) leaseGrant(cmd *command, args []string) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "lease grant command needs TTL argument")
 	}
@@ -46,18 +46,18 @@ func (c *ctl) leaseGrant(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	r, err := askOf[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, c.global.command)
+	r, err := sendRequest[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, c.global.commandTimeout)
 	if err != nil {
 		return fmt.Errorf("failed to grant lease (%w)", err)
 	}
-	return c.show((*granted)(r))
+	return c.printResult((*leaseGrantResult)(r))
 }
 
-func (c *ctl) leaseRevoke(cmd *command, args []string) error {
+func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "lease revoke command needs 1 argument")
 	}
-	id, err := leaseID(args[0])
+	id, err := parseLeaseID(args[0])
 	if err != nil {
 		return err
 	}
@@ -65,14 +65,14 @@ func (c *ctl) leaseRevoke(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	r, err := askOf[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, c.global.command)
+	r, err := sendRequest[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, c.global.commandTimeout)
 	if err != nil {
 		return fmt.Errorf("failed to revoke lease (%w)", err)
 	}
-	return c.show(&revoked{id, r})
+	return c.printResult(&leaseRevokeResult{id, r})
 }
 
-func (c *ctl) leaseTimeToLive(cmd *command, args []string, keys bool) error {
+func (c *invocation) leaseTimeToLive(cmd *command, args []string, keys bool) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "lease timetolive command needs lease ID as argument")
 	}
@@ -80,36 +80,36 @@ func (c *ctl) leaseTimeToLive(cmd *command, args []string, keys bool) error {
 	if err != nil {
 		return err
 	}
-	id, err := leaseID(args[0])
+	id, err := parseLeaseID(args[0])
 	if err != nil {
 		return err
 	}
 	request := &raft.LeaseTimeToLiveRequest{ID: id, Keys: keys}
-	r, err := askOf[*raft.LeaseTimeToLiveResponse](c, client, request, forever)
+	r, err := sendRequest[*raft.LeaseTimeToLiveResponse](c, client, request, noTimeout)
 	if err != nil {
-		return &exit{exitBadConnection, err}
+		return &statusError{exitBadConnection, err}
 	}
-	return c.show(&timeToLive{r, keys})
+	return c.printResult(&leaseTTLResult{r, keys})
 }
 
-func (c *ctl) leaseList(cmd *command, _ []string) error {
+func (c *invocation) leaseList(cmd *command, _ []string) error {
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err
 	}
-	r, err := askOf[*raft.LeaseLeasesResponse](c, client, &raft.LeaseLeasesRequest{}, forever)
+	r, err := sendRequest[*raft.LeaseLeasesResponse](c, client, &raft.LeaseLeasesRequest{}, noTimeout)
 	if err != nil {
-		return &exit{exitBadConnection, err}
+		return &statusError{exitBadConnection, err}
 	}
-	return c.show((*leases)(r))
+	return c.printResult((*leaseListResult)(r))
 }
 
 // leaseKeepAlive renews a lease once, or repeatedly at a third of its TTL until it expires or is revoked.
-func (c *ctl) leaseKeepAlive(cmd *command, args []string, once bool) error {
+func (c *invocation) leaseKeepAlive(cmd *command, args []string, once bool) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "lease keep-alive command needs lease ID as argument")
 	}
-	id, err := leaseID(args[0])
+	id, err := parseLeaseID(args[0])
 	if err != nil {
 		return err
 	}
@@ -118,44 +118,44 @@ func (c *ctl) leaseKeepAlive(cmd *command, args []string, once bool) error {
 		return err
 	}
 	for {
-		r, err := askOf[*raft.LeaseKeepAliveResponse](c, client, &raft.LeaseKeepAliveRequest{ID: id}, forever)
+		r, err := sendRequest[*raft.LeaseKeepAliveResponse](c, client, &raft.LeaseKeepAliveRequest{ID: id}, noTimeout)
 		switch {
 		case err != nil:
-			return &exit{exitBadConnection, err}
+			return &statusError{exitBadConnection, err}
 		case r.TTL <= 0 && once:
-			return &exit{exitBadConnection, raft.ErrLeaseNotFound}
+			return &statusError{exitBadConnection, raft.ErrLeaseNotFound}
 		case r.TTL <= 0:
 			if c.global.output == "simple" {
 				c.Printf("lease %016x expired or revoked.\n", id)
 			}
 			return nil
 		}
-		if err := c.show((*keptAlive)(r)); err != nil || once {
+		if err := c.printResult((*leaseKeepAliveResult)(r)); err != nil || once {
 			return err
 		}
 		// The client checks every 500ms whether a third of the TTL has passed (retryConnWait in client/v3/lease.go).
-		const look = 500 * time.Millisecond
-		c.proc.Sleep((time.Duration(r.TTL)*time.Second/3 + look - 1) / look * look)
+		const pollInterval = 500 * time.Millisecond
+		c.proc.Sleep((time.Duration(r.TTL)*time.Second/3 + pollInterval - 1) / pollInterval * pollInterval)
 	}
 }
 
 // Printable results of the lease subcommands.
 type (
-	granted raft.LeaseGrantResponse
-	revoked struct {
+	leaseGrantResult  raft.LeaseGrantResponse
+	leaseRevokeResult struct {
 		id int64
 		*raft.LeaseRevokeResponse
 	}
-	timeToLive struct {
+	leaseTTLResult struct {
 		*raft.LeaseTimeToLiveResponse
 		keys bool
 	}
-	leases    raft.LeaseLeasesResponse
-	keptAlive raft.LeaseKeepAliveResponse
+	leaseListResult      raft.LeaseLeasesResponse
+	leaseKeepAliveResult raft.LeaseKeepAliveResponse
 )
 
 // printLeaseID prints a lease ID in the fields format.
-func (c *ctl) leaseFields(id int64) {
+func (c *invocation) printLeaseID(id int64) {
 	if c.global.hex {
 		c.Printf("\"ID\" : %016x\n", id)
 		return
@@ -163,15 +163,17 @@ func (c *ctl) leaseFields(id int64) {
 	c.Printf("\"ID\" : %d\n", id)
 }
 
-func (r *granted) simple(c *ctl) { c.Printf("lease %016x granted with TTL(%ds)\n", r.ID, r.TTL) }
+func (r *leaseGrantResult) printSimple(c *invocation) {
+	c.Printf("lease %016x granted with TTL(%ds)\n", r.ID, r.TTL)
+}
 
-func (r *granted) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
-	c.leaseFields(r.ID)
+func (r *leaseGrantResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
+	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n", r.TTL)
 }
 
-func (r *granted) json() any {
+func (r *leaseGrantResult) jsonValue() any {
 	return struct {
 		header
 		ID    int64
@@ -180,15 +182,15 @@ func (r *granted) json() any {
 	}{headerOf(r.Header), r.ID, r.TTL, ""}
 }
 
-func (r *revoked) simple(c *ctl) { c.Printf("lease %016x revoked\n", r.id) }
-func (r *revoked) fields(c *ctl) { c.headerFields(headerOf(r.Header)) }
-func (r *revoked) json() any {
+func (r *leaseRevokeResult) printSimple(c *invocation) { c.Printf("lease %016x revoked\n", r.id) }
+func (r *leaseRevokeResult) printFields(c *invocation) { c.printHeaderFields(headerOf(r.Header)) }
+func (r *leaseRevokeResult) jsonValue() any {
 	return struct {
 		Header header `json:"header,omitempty"`
 	}{headerOf(r.Header)}
 }
 
-func (r *timeToLive) simple(c *ctl) {
+func (r *leaseTTLResult) printSimple(c *invocation) {
 	if r.GrantedTTL == 0 && r.TTL == -1 {
 		c.Printf("lease %016x already expired\n", r.ID)
 		return
@@ -200,16 +202,16 @@ func (r *timeToLive) simple(c *ctl) {
 	c.Printf("\n")
 }
 
-func (r *timeToLive) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
-	c.leaseFields(r.ID)
+func (r *leaseTTLResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
+	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n\"GrantedTTL\" : %d\n", r.TTL, r.GrantedTTL)
 	for _, key := range r.Keys {
 		c.Printf("\"Key\" : %q\n", key)
 	}
 }
 
-func (r *timeToLive) json() any {
+func (r *leaseTTLResult) jsonValue() any {
 	return struct {
 		header
 		ID         int64    `json:"id"`
@@ -219,21 +221,21 @@ func (r *timeToLive) json() any {
 	}{headerOf(r.Header), r.ID, r.TTL, r.GrantedTTL, r.Keys}
 }
 
-func (r *leases) simple(c *ctl) {
+func (r *leaseListResult) printSimple(c *invocation) {
 	c.Printf("found %d leases\n", len(r.IDs))
 	for _, id := range r.IDs {
 		c.Printf("%016x\n", id)
 	}
 }
 
-func (r *leases) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *leaseListResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	for _, id := range r.IDs {
-		c.leaseFields(id)
+		c.printLeaseID(id)
 	}
 }
 
-func (r *leases) json() any {
+func (r *leaseListResult) jsonValue() any {
 	type lease struct {
 		ID int64 `json:"id"`
 	}
@@ -247,15 +249,17 @@ func (r *leases) json() any {
 	}{headerOf(r.Header), list}
 }
 
-func (r *keptAlive) simple(c *ctl) { c.Printf("lease %016x keepalived with TTL(%d)\n", r.ID, r.TTL) }
+func (r *leaseKeepAliveResult) printSimple(c *invocation) {
+	c.Printf("lease %016x keepalived with TTL(%d)\n", r.ID, r.TTL)
+}
 
-func (r *keptAlive) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
-	c.leaseFields(r.ID)
+func (r *leaseKeepAliveResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
+	c.printLeaseID(r.ID)
 	c.Printf("\"TTL\" : %d\n", r.TTL)
 }
 
-func (r *keptAlive) json() any {
+func (r *leaseKeepAliveResult) jsonValue() any {
 	return struct {
 		header
 		ID  int64

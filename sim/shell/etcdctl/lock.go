@@ -14,8 +14,8 @@ import (
 
 // leaseSession is a lease that is kept alive while the program runs. It is not revoked on exit, so its remaining keys
 // are deleted only when the TTL expires.
-type session struct {
-	*ctl
+type leaseSession struct {
+	*invocation
 	client  *raft.Client
 	lease   int64
 	key     string // the key with which this session waits for or holds the lock; "" if none
@@ -24,36 +24,36 @@ type session struct {
 }
 
 // newSession grants a lease with a TTL in seconds and starts keeping it alive.
-func (c *ctl) newSession(cmd *command, ttl int) (*session, error) {
+func (c *invocation) newSession(cmd *command, ttl int) (*leaseSession, error) {
 	client, err := c.connect(cmd)
 	if err != nil {
 		return nil, err
 	}
-	granted, err := client.LeaseGrant(c.proc, &raft.LeaseGrantRequest{TTL: int64(ttl)}, forever)
+	granted, err := client.LeaseGrant(c.proc, &raft.LeaseGrantRequest{TTL: int64(ttl)}, noTimeout)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{ctl: c, client: client, lease: granted.ID, expired: sim.NewFuture[bool]()}
+	s := &leaseSession{invocation: c, client: client, lease: granted.ID, expired: sim.NewFuture[bool]()}
 	c.process.Go("keep-alive", func(p *sim.Proc) {
 		for {
 			p.Sleep(time.Duration(granted.TTL) * time.Second / 3)
-			r, err := client.LeaseKeepAlive(p, &raft.LeaseKeepAliveRequest{ID: s.lease}, forever)
+			r, err := client.LeaseKeepAlive(p, &raft.LeaseKeepAliveRequest{ID: s.lease}, noTimeout)
 			if err != nil || r.TTL <= 0 {
 				s.expired.Resolve(true, nil)
 				return
 			}
 		}
 	})
-	c.process.OnTerm(func() { c.process.Go("leave", s.leave) })
+	c.process.OnTerm(func() { c.process.Go("leave", s.releaseAndExit) })
 	return s, nil
 }
 
 // releaseAndExit handles SIGTERM and SIGINT. It deletes the session's key so that the next waiter can proceed
 // immediately.
-func (s *session) leave(p *sim.Proc) {
+func (s *leaseSession) releaseAndExit(p *sim.Proc) {
 	status := 0
 	if s.key != "" {
-		_, err := s.client.DeleteRange(p, &raft.DeleteRangeRequest{Key: []byte(s.key)}, forever)
+		_, err := s.client.DeleteRange(p, &raft.DeleteRangeRequest{Key: []byte(s.key)}, noTimeout)
 		if err == nil && !s.held {
 			err = errors.New("context canceled")
 		}
@@ -66,28 +66,28 @@ func (s *session) leave(p *sim.Proc) {
 
 // findByCreateRevision returns the oldest key under prefix or, if before is positive, the newest key created at or
 // before that revision.
-func (s *session) oldest(prefix string, before int64) (*raft.RangeResponse, error) {
+func (s *leaseSession) findByCreateRevision(prefix string, before int64) (*raft.RangeResponse, error) {
 	r := &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd([]byte(prefix)), Limit: 1,
 		SortTarget: raft.SortByCreateRevision, SortOrder: raft.SortAscend}
 	if before > 0 {
 		r.SortOrder, r.MaxCreateRevision = raft.SortDescend, before
 	}
-	return s.client.Range(s.proc, r, forever)
+	return s.client.Range(s.proc, r, noTimeout)
 }
 
 // acquire creates a key under prefix and waits until all older keys are gone. It returns the revision at which the lock
 // was acquired.
-func (s *session) lineUp(prefix, value string) (revision int64, err error) {
+func (s *leaseSession) acquire(prefix, value string) (revision int64, err error) {
 	s.key = fmt.Sprintf("%s%x", prefix, s.lease)
-	if err := s.readable(s.key, []byte(value)); err != nil {
+	if err := s.checkDecodable(s.key, []byte(value)); err != nil {
 		return 0, err
 	}
-	put, err := s.client.Put(s.proc, &raft.PutRequest{Key: []byte(s.key), Value: []byte(value), Lease: s.lease}, forever)
+	put, err := s.client.Put(s.proc, &raft.PutRequest{Key: []byte(s.key), Value: []byte(value), Lease: s.lease}, noTimeout)
 	if err != nil {
 		return 0, err
 	}
 	for revision = put.Header.Revision; ; {
-		older, err := s.oldest(prefix, put.Header.Revision-1)
+		older, err := s.findByCreateRevision(prefix, put.Header.Revision-1)
 		if err != nil {
 			return 0, err
 		}
@@ -96,14 +96,14 @@ func (s *session) lineUp(prefix, value string) (revision int64, err error) {
 			return revision, nil
 		}
 		request := raft.WatchRequest{Key: older.Kvs[0].Key, StartRevision: older.Header.Revision, NoPut: true}
-		if revision, err = s.next(request); err != nil {
+		if revision, err = s.waitForEvent(request); err != nil {
 			return 0, err
 		}
 	}
 }
 
 // waitForEvent starts a watch, waits for its first event and returns the event's revision.
-func (s *session) next(request raft.WatchRequest) (revision int64, err error) {
+func (s *leaseSession) waitForEvent(request raft.WatchRequest) (revision int64, err error) {
 	first := sim.NewFuture[int64]()
 	cancel := s.client.Watch(&request, func(r *raft.WatchResponse) {
 		if r.Canceled || len(r.Events) > 0 {
@@ -117,22 +117,22 @@ func (s *session) next(request raft.WatchRequest) (revision int64, err error) {
 
 // hold prints the session's key and blocks until the lease expires. If the key is already gone, it returns an error
 // with the text lost.
-func (s *session) hold(lost string) error {
-	own, err := s.client.Range(s.proc, &raft.RangeRequest{Key: []byte(s.key)}, forever)
+func (s *leaseSession) hold(lost string) error {
+	own, err := s.client.Range(s.proc, &raft.RangeRequest{Key: []byte(s.key)}, noTimeout)
 	if err != nil {
 		return err
 	}
 	if len(own.Kvs) == 0 {
 		return errors.New(lost)
 	}
-	if err := s.ctl.show(&gotten{RangeResponse: own}); err != nil {
+	if err := s.invocation.printResult(&getResult{RangeResponse: own}); err != nil {
 		return err
 	}
 	_, _ = s.expired.Await(s.proc, sim.Forever)
 	return nil
 }
 
-func (c *ctl) lockCommand() *command {
+func (c *invocation) lockCommand() *command {
 	cmd := &command{Use: "lock <lockname> [exec-command arg1 arg2 ...]", Short: "Acquires a named lock"}
 	ttl := cmd.Flags().Int("ttl", 10, "timeout for session")
 	cmd.Run = c.run(func(cmd *command, args []string) error {
@@ -143,12 +143,12 @@ func (c *ctl) lockCommand() *command {
 		if err != nil {
 			return err
 		}
-		revision, err := s.lineUp(args[0]+"/", "")
+		revision, err := s.acquire(args[0]+"/", "")
 		if err != nil {
 			return err
 		}
 		if len(args) > 1 {
-			return s.execute(args[1:], revision)
+			return s.runWithLock(args[1:], revision)
 		}
 		if err := s.hold("lock lost on init"); err != nil {
 			return err
@@ -159,19 +159,19 @@ func (c *ctl) lockCommand() *command {
 }
 
 // runWithLock runs a command while the lock is held, releases the lock, and propagates the command's exit status.
-func (s *session) execute(command []string, revision int64) error {
+func (s *leaseSession) runWithLock(command []string, revision int64) error {
 	env := s.Env.Clone()
 	env.Set("ETCD_LOCK_KEY", s.key)
 	env.Set("ETCD_LOCK_REV", fmt.Sprint(revision))
 	status := s.Exec(s.proc, env, command, s.Streams)
-	_, err := s.client.DeleteRange(s.proc, &raft.DeleteRangeRequest{Key: []byte(s.key)}, forever)
+	_, err := s.client.DeleteRange(s.proc, &raft.DeleteRangeRequest{Key: []byte(s.key)}, noTimeout)
 	if status == 0 {
 		return err
 	}
 	return exitf(status, "exit status %d", status)
 }
 
-func (c *ctl) electCommand() *command {
+func (c *invocation) electCommand() *command {
 	cmd := &command{Use: "elect <election-name> [proposal]", Short: "Observes and participates in leader election"}
 	listen := cmd.Flags().BoolP("listen", "l", false, "observation mode")
 	cmd.Run = c.run(func(cmd *command, args []string) error {
@@ -191,7 +191,7 @@ func (c *ctl) electCommand() *command {
 		if *listen {
 			return s.observe(args[0] + "/")
 		}
-		if _, err := s.lineUp(args[0]+"/", args[1]); err != nil {
+		if _, err := s.acquire(args[0]+"/", args[1]); err != nil {
 			return err
 		}
 		if err := s.hold("elect: session expired"); err != nil {
@@ -203,21 +203,21 @@ func (c *ctl) electCommand() *command {
 }
 
 // observe prints the current leader and each subsequent one.
-func (s *session) observe(prefix string) error {
+func (s *leaseSession) observe(prefix string) error {
 	for {
-		leader, err := s.oldest(prefix, 0)
+		leader, err := s.findByCreateRevision(prefix, 0)
 		if err != nil {
 			return err
 		}
 		request := raft.WatchRequest{Key: []byte(prefix), RangeEnd: prefixEnd([]byte(prefix)),
 			StartRevision: leader.Header.Revision + 1, NoDelete: true}
 		if len(leader.Kvs) > 0 {
-			if err := s.ctl.show(&gotten{RangeResponse: leader}); err != nil {
+			if err := s.invocation.printResult(&getResult{RangeResponse: leader}); err != nil {
 				return err
 			}
 			request = raft.WatchRequest{Key: leader.Kvs[0].Key, StartRevision: leader.Header.Revision + 1, NoPut: true}
 		}
-		if _, err := s.next(request); err != nil {
+		if _, err := s.waitForEvent(request); err != nil {
 			return err
 		}
 	}

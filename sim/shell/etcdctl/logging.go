@@ -12,7 +12,7 @@ import (
 // Models what etcdctl's client logs (client/v3/retry_interceptor.go, v3.4 to v3.6, through zap).
 
 // log writes a zap JSON log line to standard error. fields alternates between names and values.
-func (c *ctl) log(level, logger, caller, message string, fields ...any) {
+func (c *invocation) log(level, logger, caller, message string, fields ...any) {
 	if c.minor < 4 { // clientv3 did not log before v3.4
 		return
 	}
@@ -38,7 +38,7 @@ func (c *ctl) log(level, logger, caller, message string, fields ...any) {
 }
 
 // sourceLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
-func (c *ctl) at(file string, line, before int) string {
+func (c *invocation) sourceLocation(file string, line, before int) string {
 	if c.minor < 6 {
 		line = before
 	}
@@ -46,7 +46,7 @@ func (c *ctl) at(file string, line, before int) string {
 }
 
 // logAttempt logs a failed request attempt, which may be retried.
-func (c *ctl) logAttempt(s *spec, first string, a raft.Attempt) {
+func (c *invocation) logAttempt(s *clientSpec, first string, a raft.Attempt) {
 	if _, stream := a.Request.(*raft.SnapshotRequest); stream && a.Member != "" { // the caller reports snapshot stream errors
 		return
 	}
@@ -58,26 +58,26 @@ func (c *ctl) logAttempt(s *spec, first string, a raft.Attempt) {
 	if c.minor >= 6 {
 		line = 68
 	}
-	target := fmt.Sprintf("etcd-endpoints://%#x/%s", c.pointer(), address)
+	target := fmt.Sprintf("etcd-endpoints://%#x/%s", c.fakePointer(), address)
 	if c.minor < 5 {
 		module, target = "clientv3", "endpoint://client/"+address
 	}
 	fields := []any{"target", target}
 	if c.minor >= 6 {
-		fields = append(fields, "peer", c.peer(s, a.Member), "method", method(a.Request))
+		fields = append(fields, "peer", c.formatPeer(s, a.Member), "method", grpcMethod(a.Request))
 	}
-	fields = append(fields, "attempt", a.Number, "error", raft.Status(a.Err))
+	fields = append(fields, "attempt", a.Number, "error", raft.FormatStatus(a.Err))
 	c.log("warn", s.logger, fmt.Sprintf("%s/retry_interceptor.go:%d", module, line),
 		"retrying of unary invoker failed", fields...)
 }
 
 // fakePointer returns a plausible memory address for log messages that contain one.
-func (c *ctl) pointer() uint64 {
+func (c *invocation) fakePointer() uint64 {
 	return 0xc000000000 + uint64(c.process.PID)<<16 + 0x2d20
 }
 
 // formatPeer describes both ends of a connection as gRPC does.
-func (c *ctl) peer(s *spec, member string) string {
+func (c *invocation) formatPeer(s *clientSpec, member string) string {
 	host, port, err := hardware.SplitAddress(member)
 	if member == "" || err != nil {
 		return "Peer{Addr: <nil>, LocalAddr: <nil>, AuthInfo: <nil>}"
@@ -99,7 +99,7 @@ func (c *ctl) peer(s *spec, member string) string {
 }
 
 // grpcMethod returns the full gRPC method name of a request.
-func method(request any) string {
+func grpcMethod(request any) string {
 	service, name := "Maintenance", strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", request), "*raft."), "Request")
 	switch request.(type) {
 	case *raft.RangeRequest, *raft.PutRequest, *raft.TxnRequest, *raft.DeleteRangeRequest:

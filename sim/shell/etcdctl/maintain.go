@@ -12,7 +12,7 @@ import (
 
 // Models alarm, defrag and move-leader (ctlv3/command/{alarm,defrag,move_leader}_command.go, v3.6).
 
-func (c *ctl) alarmCommand() *command {
+func (c *invocation) alarmCommand() *command {
 	cmd := &command{Use: "alarm <subcommand>", Short: "Alarm related commands"}
 	alarm := func(use, short string, ask func(*command) (*raft.AlarmResponse, error)) *command {
 		return &command{Use: use, Short: short, Run: c.run(func(cmd *command, args []string) error {
@@ -23,24 +23,24 @@ func (c *ctl) alarmCommand() *command {
 			if err != nil {
 				return err
 			}
-			return c.show((*alarms)(r))
+			return c.printResult((*alarmResult)(r))
 		})}
 	}
 	cmd.AddCommand(alarm("disarm", "Disarms all alarms", c.disarm),
 		alarm("list", "Lists all alarms", func(cmd *command) (*raft.AlarmResponse, error) {
-			return ask[*raft.AlarmResponse](c, cmd, &raft.AlarmRequest{}, c.global.command)
+			return connectAndSend[*raft.AlarmResponse](c, cmd, &raft.AlarmRequest{}, c.global.commandTimeout)
 		}))
 	return cmd
 }
 
 // disarm deactivates each active alarm in turn, like AlarmDisarm in client/v3/maintenance.go.
-func (c *ctl) disarm(cmd *command) (*raft.AlarmResponse, error) {
+func (c *invocation) disarm(cmd *command) (*raft.AlarmResponse, error) {
 	client, err := c.connect(cmd)
 	if err != nil {
 		return nil, err
 	}
-	deadline := c.proc.Now().Add(c.global.command)
-	known, err := client.Alarm(c.proc, &raft.AlarmRequest{}, c.global.command)
+	deadline := c.proc.Now().Add(c.global.commandTimeout)
+	known, err := client.Alarm(c.proc, &raft.AlarmRequest{}, c.global.commandTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -56,23 +56,23 @@ func (c *ctl) disarm(cmd *command) (*raft.AlarmResponse, error) {
 	return all, nil
 }
 
-type alarms raft.AlarmResponse
+type alarmResult raft.AlarmResponse
 
-func (r *alarms) simple(c *ctl) {
+func (r *alarmResult) printSimple(c *invocation) {
 	for _, a := range r.Alarms {
 		c.Printf("memberID:%d alarm:%s \n", a.MemberID, a.Alarm)
 	}
 }
 
-func (r *alarms) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *alarmResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	for _, a := range r.Alarms {
-		c.id("MemberID", a.MemberID)
+		c.printID("MemberID", a.MemberID)
 		c.Printf("\"AlarmType\" : %s\n\n", a.Alarm)
 	}
 }
 
-func (r *alarms) json() any {
+func (r *alarmResult) jsonValue() any {
 	type alarm struct {
 		MemberID uint64 `json:"memberID,omitempty"`
 		Alarm    int    `json:"alarm,omitempty"`
@@ -87,11 +87,11 @@ func (r *alarms) json() any {
 	}{headerOf(r.Header), list}
 }
 
-func (c *ctl) defragCommand() *command {
+func (c *invocation) defragCommand() *command {
 	cmd := &command{Use: "defrag", Short: "Defragments the storage of the etcd members with given endpoints"}
 	cluster := cmd.PersistentFlags().Bool("cluster", false, "use all endpoints from the cluster member list")
 	cmd.Run = c.run(func(cmd *command, _ []string) error {
-		last, err := each(c, cmd, *cluster, &raft.DefragmentRequest{},
+		last, err := forEachEndpoint(c, cmd, *cluster, &raft.DefragmentRequest{},
 			func(endpoint string, _ *raft.DefragmentResponse, took time.Duration, err error) {
 				if err != nil {
 					c.Failf(0, "Failed to defragment etcd member[%s]. took %s. (%v)", endpoint, took, err)
@@ -102,29 +102,29 @@ func (c *ctl) defragCommand() *command {
 		if err != nil || last == nil {
 			return err
 		}
-		return &exit{exitError, nil}
+		return &statusError{exitError, nil}
 	})
 	return cmd
 }
 
-func (c *ctl) moveLeaderCommand() *command {
+func (c *invocation) moveLeaderCommand() *command {
 	return &command{Use: "move-leader <transferee-member-id>",
 		Short: "Transfers leadership to another etcd cluster member.", Run: c.run(c.moveLeader)}
 }
 
-func (c *ctl) moveLeader(cmd *command, args []string) error {
+func (c *invocation) moveLeader(cmd *command, args []string) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "move-leader command needs 1 argument")
 	}
 	target, err := strconv.ParseUint(args[0], 16, 64)
 	if err != nil {
-		return &exit{exitBadArgs, err}
+		return &statusError{exitBadArgs, err}
 	}
 	s, err := c.configure(cmd)
 	if err != nil {
 		return err
 	}
-	deadline := c.proc.Now().Add(c.global.command) // one deadline covers all requests of the command
+	deadline := c.proc.Now().Add(c.global.commandTimeout) // one deadline covers all requests of the command
 	for _, endpoint := range s.endpoints {
 		client := c.dial(s, endpoint)
 		r, err := client.Status(c.proc, deadline.Sub(c.proc.Now()))
@@ -136,7 +136,7 @@ func (c *ctl) moveLeader(cmd *command, args []string) error {
 			continue
 		}
 		request := &raft.MoveLeaderRequest{TargetID: target}
-		if _, err := askOf[*raft.MoveLeaderResponse](c, client, request, deadline.Sub(c.proc.Now())); err != nil {
+		if _, err := sendRequest[*raft.MoveLeaderResponse](c, client, request, deadline.Sub(c.proc.Now())); err != nil {
 			return err
 		}
 		c.Printf("Leadership transferred from %x to %x\n", r.Leader, target)
@@ -146,7 +146,7 @@ func (c *ctl) moveLeader(cmd *command, args []string) error {
 }
 
 // etcd runs an etcd member in the foreground (server/etcdmain/config.go and etcd.go, v3.6).
-func (c *ctl) etcd() int {
+func (c *invocation) etcd() int {
 	if len(c.Args) > 1 {
 		switch first := c.Args[1]; {
 		case first == "--version" || first == "-version":
@@ -165,7 +165,7 @@ func (c *ctl) etcd() int {
 		}
 	}
 	argv := append([]string{"--ksim-version=" + c.version}, c.Args[1:]...)
-	raft.MainLogging(c.process, argv, func(line *logline.Line) {
+	raft.MainWithLogSink(c.process, argv, func(line *logline.Line) {
 		text := line.String()
 		if line.Caller == "" { // a command-line error, which is printed without a log header
 			text = line.Message

@@ -13,7 +13,7 @@ import (
 
 // Models etcdctl member (ctlv3/command/member_command.go, v3.6).
 
-func (c *ctl) memberCommand() *command {
+func (c *invocation) memberCommand() *command {
 	const peerURLs = "comma separated peer URLs for the %s member."
 	member := &command{Use: "member <subcommand>", Short: "Membership related commands"}
 	add := &command{Use: "add <memberName> [options]", Short: "Adds a member into the cluster"}
@@ -40,17 +40,17 @@ The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learne
 		list.Flags().StringVar(&consistency, "consistency", "l", "Linearizable(l) or Serializable(s)")
 	}
 	list.Run = c.run(func(cmd *command, _ []string) error {
-		local, err := serializable(consistency)
+		local, err := isSerializable(consistency)
 		if err != nil {
 			return err
 		}
 		// Listing members is linearizable since v3.5 (v3rpc/member.go).
 		request := &raft.MemberListRequest{Linearizable: !local && c.minor >= 5}
-		r, err := ask[*raft.MemberListResponse](c, cmd, request, c.global.command)
+		r, err := connectAndSend[*raft.MemberListResponse](c, cmd, request, c.global.commandTimeout)
 		if err != nil {
 			return err
 		}
-		return c.show((*members)(r))
+		return c.printResult((*memberListResult)(r))
 	})
 	member.AddCommand(add, update, list,
 		&command{Use: "remove <memberID>", Short: "Removes a member from the cluster",
@@ -86,7 +86,7 @@ func parseURLs(list string) ([]string, error) {
 	return urls, nil
 }
 
-func (c *ctl) memberAdd(cmd *command, args []string, peerURLs string, learner bool) error {
+func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, learner bool) error {
 	switch {
 	case len(args) < 1:
 		return exitf(exitBadArgs, "member name not provided")
@@ -97,7 +97,7 @@ func (c *ctl) memberAdd(cmd *command, args []string, peerURLs string, learner bo
 				text += ", did you mean --peer-urls=" + arg
 			}
 		}
-		return &exit{exitBadArgs, errors.New(text)}
+		return &statusError{exitBadArgs, errors.New(text)}
 	case peerURLs == "":
 		return exitf(exitBadArgs, "member peer urls not provided")
 	}
@@ -106,11 +106,11 @@ func (c *ctl) memberAdd(cmd *command, args []string, peerURLs string, learner bo
 		return err
 	}
 	request := &raft.MemberAddRequest{PeerURLs: urls, IsLearner: learner}
-	r, err := ask[*raft.MemberAddResponse](c, cmd, request, c.global.command)
+	r, err := connectAndSend[*raft.MemberAddResponse](c, cmd, request, c.global.commandTimeout)
 	if err != nil {
 		return err
 	}
-	if err := c.show((*added)(r)); err != nil || c.global.output != "simple" {
+	if err := c.printResult((*memberAddResult)(r)); err != nil || c.global.output != "simple" {
 		return err
 	}
 	var cluster []string
@@ -129,7 +129,7 @@ func (c *ctl) memberAdd(cmd *command, args []string, peerURLs string, learner bo
 }
 
 // memberChange removes, updates or promotes a member. done is the format of the success message.
-func (c *ctl) memberChange(cmd *command, args []string, done string,
+func (c *invocation) memberChange(cmd *command, args []string, done string,
 	request func(id uint64) (any, error)) error {
 	if len(args) != 1 {
 		return exitf(exitBadArgs, "member ID is not provided")
@@ -142,21 +142,21 @@ func (c *ctl) memberChange(cmd *command, args []string, done string,
 	if err != nil {
 		return err
 	}
-	r, err := ask[*raft.MemberChangeResponse](c, cmd, about, c.global.command)
+	r, err := connectAndSend[*raft.MemberChangeResponse](c, cmd, about, c.global.commandTimeout)
 	if err != nil {
 		return err
 	}
-	return c.show(&memberChanged{r, done, id})
+	return c.printResult(&memberChangeResult{r, done, id})
 }
 
 // Printable results of the member subcommands.
 type (
-	members       raft.MemberListResponse
-	added         raft.MemberAddResponse
-	memberChanged struct {
+	memberListResult   raft.MemberListResponse
+	memberAddResult    raft.MemberAddResponse
+	memberChangeResult struct {
 		*raft.MemberChangeResponse
-		done string
-		id   uint64
+		messageFormat string
+		id            uint64
 	}
 )
 
@@ -177,7 +177,7 @@ func membersJSON(list []raft.Member) []memberJSON {
 	return all
 }
 
-func (r *members) table() (header []string, rows [][]string) {
+func (r *memberListResult) table() (header []string, rows [][]string) {
 	for _, m := range r.Members {
 		status := "started"
 		if m.Name == "" {
@@ -189,12 +189,12 @@ func (r *members) table() (header []string, rows [][]string) {
 	return []string{"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, rows
 }
 
-func (r *members) simple(c *ctl) { c.printRows(r) }
+func (r *memberListResult) printSimple(c *invocation) { c.printRows(r) }
 
-func (r *members) fields(c *ctl) {
-	c.headerFields(memberHeader(r.Header))
+func (r *memberListResult) printFields(c *invocation) {
+	c.printHeaderFields(memberHeader(r.Header))
 	for _, m := range r.Members {
-		c.id("ID", m.ID)
+		c.printID("ID", m.ID)
 		c.Printf("\"Name\" : %q\n", m.Name)
 		for _, u := range m.PeerURLs {
 			c.Printf("\"PeerURL\" : %q\n", u)
@@ -207,19 +207,19 @@ func (r *members) fields(c *ctl) {
 }
 
 // membersResponseJSON is the JSON form of MemberListResponse and of the responses to membership changes.
-type membersAnswer struct {
+type membersResponseJSON struct {
 	Header  header       `json:"header,omitempty"`
 	Member  *memberJSON  `json:"member,omitempty"`
 	Members []memberJSON `json:"members,omitempty"`
 }
 
-func (r *members) json() any {
-	return membersAnswer{memberHeader(r.Header), nil, membersJSON(r.Members)}
+func (r *memberListResult) jsonValue() any {
+	return membersResponseJSON{memberHeader(r.Header), nil, membersJSON(r.Members)}
 }
 
 // hexJSON returns the member list as printed with --hex: IDs are hex strings and some fields are omitted
 // (printMemberListWithHexJSON).
-func (r *members) hexJSON() json.RawMessage {
+func (r *memberListResult) hexJSON() json.RawMessage {
 	quoted := func(list []string) string {
 		text, _ := json.Marshal(list) // marshaling strings cannot fail
 		return string(text)
@@ -240,7 +240,7 @@ func (r *members) hexJSON() json.RawMessage {
 	return json.RawMessage(text + "}")
 }
 
-func (r *added) simple(c *ctl) {
+func (r *memberAddResult) printSimple(c *invocation) {
 	as := ""
 	if r.Member.IsLearner {
 		as = "as learner "
@@ -248,19 +248,23 @@ func (r *added) simple(c *ctl) {
 	c.Printf("Member %16x added %sto cluster %16x\n", r.Member.ID, as, r.Header.ClusterID)
 }
 
-func (r *added) fields(c *ctl) { c.end(exitf(exitBadFeature, "fields not supported as output format")) }
+func (r *memberAddResult) printFields(c *invocation) {
+	c.reportError(exitf(exitBadFeature, "fields not supported as output format"))
+}
 
-func (r *added) json() any {
+func (r *memberAddResult) jsonValue() any {
 	m := memberJSON(r.Member)
-	return membersAnswer{memberHeader(r.Header), &m, membersJSON(r.Members)}
+	return membersResponseJSON{memberHeader(r.Header), &m, membersJSON(r.Members)}
 }
 
-func (r *memberChanged) simple(c *ctl) { c.Printf(r.done, r.id, r.Header.ClusterID) }
-
-func (r *memberChanged) fields(c *ctl) {
-	c.end(exitf(exitBadFeature, "fields not supported as output format"))
+func (r *memberChangeResult) printSimple(c *invocation) {
+	c.Printf(r.messageFormat, r.id, r.Header.ClusterID)
 }
 
-func (r *memberChanged) json() any {
-	return membersAnswer{memberHeader(r.Header), nil, membersJSON(r.Members)}
+func (r *memberChangeResult) printFields(c *invocation) {
+	c.reportError(exitf(exitBadFeature, "fields not supported as output format"))
+}
+
+func (r *memberChangeResult) jsonValue() any {
+	return membersResponseJSON{memberHeader(r.Header), nil, membersJSON(r.Members)}
 }

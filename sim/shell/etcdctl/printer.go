@@ -16,31 +16,31 @@ import (
 
 // result is a response that can be printed in the simple, fields and json formats.
 type result interface {
-	simple(c *ctl)
-	fields(c *ctl)
-	json() any
+	printSimple(c *invocation)
+	printFields(c *invocation)
+	jsonValue() any
 }
 
 // tableResult is a response that also supports -w table.
-type tabled interface {
+type tableResult interface {
 	table() (header []string, rows [][]string)
 }
 
 // printResult prints a response in the format selected by --write-out.
-func (c *ctl) show(r result) error {
+func (c *invocation) printResult(r result) error {
 	switch c.global.output {
 	case "simple":
-		r.simple(c)
+		r.printSimple(c)
 	case "fields":
-		r.fields(c)
+		r.printFields(c)
 	case "json":
-		if m, ok := r.(*members); ok && c.global.hex {
+		if m, ok := r.(*memberListResult); ok && c.global.hex {
 			c.printJSON(m.hexJSON())
 			return nil
 		}
-		c.printJSON(r.json())
+		c.printJSON(r.jsonValue())
 	case "table":
-		if t, ok := r.(tabled); ok {
+		if t, ok := r.(tableResult); ok {
 			c.printTable(t.table())
 			return nil
 		}
@@ -51,7 +51,7 @@ func (c *ctl) show(r result) error {
 	return nil
 }
 
-func (c *ctl) printJSON(v any) {
+func (c *invocation) printJSON(v any) {
 	text, err := json.Marshal(v)
 	if err != nil {
 		c.Failf(0, "%v", err)
@@ -60,7 +60,7 @@ func (c *ctl) printJSON(v any) {
 	c.Printf("%s\n", text)
 }
 
-func (c *ctl) printTable(header []string, rows [][]string) {
+func (c *invocation) printTable(header []string, rows [][]string) {
 	table := tablewriter.NewWriter(c.Stdout)
 	table.SetHeader(header)
 	table.AppendBulk(rows)
@@ -69,7 +69,7 @@ func (c *ctl) printTable(header []string, rows [][]string) {
 }
 
 // printRows prints a table's rows as comma-separated lines, which is the simple format for such results.
-func (c *ctl) printRows(t tabled) {
+func (c *invocation) printRows(t tableResult) {
 	_, rows := t.table()
 	for _, row := range rows {
 		c.Printf("%s\n", strings.Join(row, ", "))
@@ -95,7 +95,7 @@ func memberHeader(h raft.ResponseHeader) header {
 }
 
 // printID prints an ID in the fields format.
-func (c *ctl) id(name string, id uint64) {
+func (c *invocation) printID(name string, id uint64) {
 	if c.global.hex {
 		c.Printf("%q : %x\n", name, id)
 		return
@@ -103,9 +103,9 @@ func (c *ctl) id(name string, id uint64) {
 	c.Printf("%q : %d\n", name, id)
 }
 
-func (c *ctl) headerFields(h header) {
-	c.id("ClusterID", h.ClusterID)
-	c.id("MemberID", h.MemberID)
+func (c *invocation) printHeaderFields(h header) {
+	c.printID("ClusterID", h.ClusterID)
+	c.printID("MemberID", h.MemberID)
 	if h.Revision > 0 {
 		c.Printf("\"Revision\" : %d\n", h.Revision)
 	}
@@ -122,25 +122,25 @@ type keyValue struct {
 	Lease          int64  `json:"lease,omitempty"`
 }
 
-func jsonOf(kv *raft.KeyValue) *keyValue {
+func toKeyValueJSON(kv *raft.KeyValue) *keyValue {
 	if kv == nil {
 		return nil
 	}
 	return &keyValue{kv.Key, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Value, kv.Lease}
 }
 
-func allJSON(kvs []*raft.KeyValue) []*keyValue {
+func toKeyValuesJSON(kvs []*raft.KeyValue) []*keyValue {
 	list := make([]*keyValue, 0, len(kvs))
 	for _, kv := range kvs {
-		list = append(list, jsonOf(kv))
+		list = append(list, toKeyValueJSON(kv))
 	}
 	return list
 }
 
-func (c *ctl) printKV(kv *raft.KeyValue, valueOnly bool) {
+func (c *invocation) printKV(kv *raft.KeyValue, valueOnly bool) {
 	key, value := string(kv.Key), string(kv.Value)
 	if c.global.hex {
-		key, value = escaped(kv.Key), escaped(kv.Value)
+		key, value = hexEscape(kv.Key), hexEscape(kv.Value)
 	}
 	if !valueOnly {
 		c.Printf("%s\n", key)
@@ -148,7 +148,7 @@ func (c *ctl) printKV(kv *raft.KeyValue, valueOnly bool) {
 	c.Printf("%s\n", value)
 }
 
-func escaped(b []byte) string {
+func hexEscape(b []byte) string {
 	var text strings.Builder
 	for i := range b {
 		text.WriteString(`\x` + hex.EncodeToString(b[i:i+1]))
@@ -156,7 +156,7 @@ func escaped(b []byte) string {
 	return text.String()
 }
 
-func (c *ctl) kvFields(prefix string, kv *raft.KeyValue) {
+func (c *invocation) printKVFields(prefix string, kv *raft.KeyValue) {
 	lease := fmt.Sprint(kv.Lease)
 	if c.global.hex {
 		lease = fmt.Sprintf("%016x", kv.Lease)

@@ -8,8 +8,8 @@ import (
 
 // No command may write an undecodable value to a key that API servers read. Any other key accepts any value.
 func TestObjectsThatAPIServersCannotReadAreRefused(t *testing.T) {
-	r := newRig(t)
-	r.managed = 1
+	r := newTestCluster(t)
+	r.controlPlanes = 1
 	for command, want := range map[string]string{ // any order: the test cases are independent
 		`etcdctl put /registry/pods/default/a x`:                           "expected prefix",
 		`etcdctl put /registry/example.com/things/a x`:                     "invalid character",
@@ -19,7 +19,7 @@ func TestObjectsThatAPIServersCannotReadAreRefused(t *testing.T) {
 		`etcdctl put a x`: "OK",
 		`etcdctl put /registry/minions/a '{"metadata":{"name":"a"}}'`: "OK",
 	} {
-		stdout, stderr, _ := r.enter(command)
+		stdout, stderr, _ := r.runCommand(command)
 		require.Contains(t, stdout+stderr, want, command)
 	}
 }

@@ -17,59 +17,59 @@ import (
 )
 
 // To see the differences, run: go test ./sim/shell/etcdctl -v -run Recorded -recorded 100-136
-var shown = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
+var showRange = flag.String("recorded", "", "show how the commands of this range differ: 112, 100-136, all")
 
 // minMatching is the number of recorded outputs that are known to match. It must never decrease.
-const reached = 263
+const minMatching = 263
 
 // The recordings come from running etcdctl and etcdutl v3.6 through a wide range of operations against three members
 // with TLS. The simulated programs must produce the same output and exit statuses, apart from IDs, times, sizes and
 // versions.
-func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
-	r := newRig(t)
+func TestRecordedCommandsMatchRealOutput(t *testing.T) {
+	r := newTestCluster(t)
 	equal, all := 0, 0
 	var differ, others []string
 	for _, c := range recordings(t) {
-		if before := befores[c.number]; before != nil {
+		if before := setupBefore[c.number]; before != nil {
 			before(r)
 		}
 		began := r.kernel.Now()
-		stdout, stderr, exit := r.enter(c.command)
+		stdout, stderr, exit := r.runCommand(c.command)
 		took := r.kernel.Now().Sub(began).Seconds()
-		if strconv.Itoa(exit) != c.exit || took > c.took*1.3+0.5 || took < c.took*0.7-0.5 {
+		if strconv.Itoa(exit) != c.exit || took > c.seconds*1.3+0.5 || took < c.seconds*0.7-0.5 {
 			others = append(others, fmt.Sprintf("%s: %s: exit %d after %.1f s, recorded: %s after %.1f s", c.file,
-				c.command, exit, took, c.exit, c.took))
+				c.command, exit, took, c.exit, c.seconds))
 		}
-		if c.said == "" {
+		if c.output == "" {
 			if inRange(c.number) {
 				t.Logf("%s\n%s%s", c.command, stdout, stderr)
 			}
 			continue
 		}
 		all++
-		said := normalise(c.command, stdout, stderr, strconv.Itoa(exit))
-		if said == c.said {
+		said := normalize(c.command, stdout, stderr, strconv.Itoa(exit))
+		if said == c.output {
 			equal++
 			continue
 		}
 		differ = append(differ, c.file+": "+c.command)
 		if inRange(c.number) {
-			t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.said), "simulated", []byte(said)))
+			t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said)))
 		}
 	}
 	t.Logf("%d of %d recorded outputs are equal, %d %%", equal, all, 100*equal/all)
 	require.Empty(t, others, "all end as the real ones did, and as fast, those whose outputs were not kept as well")
-	if *shown != "" {
+	if *showRange != "" {
 		t.Logf("these differ:\n%s", strings.Join(differ, "\n"))
 	}
-	require.GreaterOrEqual(t, equal, reached, "more were equal before; -recorded all shows them")
+	require.GreaterOrEqual(t, equal, minMatching, "more were equal before; -recorded all shows them")
 }
 
 func inRange(n int) bool {
-	if *shown == "all" {
+	if *showRange == "all" {
 		return true
 	}
-	from, to, isRange := strings.Cut(*shown, "-")
+	from, to, isRange := strings.Cut(*showRange, "-")
 	first, err := strconv.Atoi(from)
 	last, lastErr := strconv.Atoi(to)
 	if !isRange || lastErr != nil {
@@ -78,31 +78,31 @@ func inRange(n int) bool {
 	return err == nil && first <= n && n <= last
 }
 
-type recorded struct {
+type recordedCommand struct {
 	number        int
 	file, command string
-	took          float64 // the recorded duration in seconds
+	seconds       float64 // the recorded duration in seconds
 	exit          string
-	said          string // the normalized output and exit status; "" if the output was not recorded
+	output        string // the normalized output and exit status; "" if the output was not recorded
 }
 
-func recordings(t *testing.T) []recorded {
+func recordings(t *testing.T) []recordedCommand {
 	const dir = "testdata/recorded"
 	index, err := os.ReadFile(filepath.Join(dir, "index.tsv"))
 	require.NoError(t, err)
-	var all []recorded
+	var all []recordedCommand
 	for line := range strings.SplitSeq(strings.TrimSpace(string(index)), "\n") {
 		columns := strings.SplitN(line, "\t", 4)
 		number, err := strconv.Atoi(columns[0][:3])
 		require.NoError(t, err)
 		took, err := strconv.ParseFloat(columns[1], 64)
 		require.NoError(t, err)
-		c := recorded{number: number, file: columns[0], command: columns[3], took: took, exit: columns[2]}
+		c := recordedCommand{number: number, file: columns[0], command: columns[3], seconds: took, exit: columns[2]}
 		if text, err := os.ReadFile(filepath.Join(dir, c.file)); err == nil {
 			_, output, _ := strings.Cut(string(text), "\n")
 			output, exit, _ := strings.Cut(output, "--- exit ")
 			stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
-			c.said = normalise(c.command, stdout, stderr, strings.TrimSpace(exit))
+			c.output = normalize(c.command, stdout, stderr, strings.TrimSpace(exit))
 		}
 		all = append(all, c)
 	}
@@ -110,7 +110,7 @@ func recordings(t *testing.T) []recorded {
 }
 
 // normalizers replace the parts of the output that vary between clusters. They are applied in order.
-var differing = []struct {
+var normalizers = []struct {
 	what *regexp.Regexp
 	by   string
 }{
@@ -140,42 +140,44 @@ var differing = []struct {
 }
 
 // normalize makes a command's output comparable across clusters.
-func normalise(command, stdout, stderr, exit string) string {
+func normalize(command, stdout, stderr, exit string) string {
 	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "") // drop ksim's advice, which the real programs do not print
-	for _, d := range differing {
+	for _, d := range normalizers {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}
 	if regexp.MustCompile(`member list|--cluster|endpoint health`).MatchString(command) {
-		stdout, stderr = sorted(stdout), sorted(stderr) // the line order depends on member IDs or on response times
+		stdout, stderr = sortLines(stdout), sortLines(stderr) // the line order depends on member IDs or on response times
 	}
 	return stdout + "--- stderr\n" + stderr + "--- exit " + exit + "\n"
 }
 
-func sorted(text string) string {
+func sortLines(text string) string {
 	lines := strings.SplitAfter(text, "\n")
 	slices.Sort(lines)
 	return strings.Join(lines, "")
 }
 
 // setupBefore maps a command's number to the steps that the recording script performed before it.
-var befores = map[int]func(*rig){
-	1:  func(r *rig) { r.lead(1) },
-	37: func(r *rig) { r.must("for i in 1 2 3 4; do etcdctl put /registry/pods/default/p$i v$i; done") },
-	132: func(r *rig) {
-		r.must("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save snap.db")
-		r.spoil()
+var setupBefore = map[int]func(*testCluster){
+	1: func(r *testCluster) { r.makeLeader(1) },
+	37: func(r *testCluster) {
+		r.mustRun("for i in 1 2 3 4; do etcdctl put /registry/pods/default/p$i v$i; done")
 	},
-	187: func(r *rig) { r.session.Dir = "/gone" },
-	188: func(r *rig) { r.session.Dir = dir },
-	189: func(r *rig) { r.spoil() },
-	194: func(r *rig) { r.write("rest2/x", "x") },
-	195: func(r *rig) { r.session.Dir = dir },
-	221: func(r *rig) { r.start(4, "existing"); r.sleep(2 * time.Second) },
-	234: func(r *rig) { r.kill(4) },
-	240: func(r *rig) { r.lead(1) },
-	244: func(r *rig) { r.start(3, "existing"); r.sleep(8 * time.Second); r.removeUnstarted() },
-	248: func(r *rig) { r.lead(2) },
-	293: func(r *rig) { r.start(2, "existing"); r.sleep(3 * time.Second); r.lead(1) },
-	300: func(r *rig) { r.small() },
-	435: func(r *rig) { r.plain("a", 27431) },
+	132: func(r *testCluster) {
+		r.mustRun("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save snap.db")
+		r.writeCorruptFiles()
+	},
+	187: func(r *testCluster) { r.session.Dir = "/gone" },
+	188: func(r *testCluster) { r.session.Dir = workDir },
+	189: func(r *testCluster) { r.writeCorruptFiles() },
+	194: func(r *testCluster) { r.write("rest2/x", "x") },
+	195: func(r *testCluster) { r.session.Dir = workDir },
+	221: func(r *testCluster) { r.start(4, "existing"); r.sleep(2 * time.Second) },
+	234: func(r *testCluster) { r.kill(4) },
+	240: func(r *testCluster) { r.makeLeader(1) },
+	244: func(r *testCluster) { r.start(3, "existing"); r.sleep(8 * time.Second); r.removeUnstarted() },
+	248: func(r *testCluster) { r.makeLeader(2) },
+	293: func(r *testCluster) { r.start(2, "existing"); r.sleep(3 * time.Second); r.makeLeader(1) },
+	300: func(r *testCluster) { r.startSmallMember() },
+	435: func(r *testCluster) { r.startPlainMember("a", 27431) },
 }

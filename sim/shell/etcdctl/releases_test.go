@@ -7,10 +7,10 @@ import (
 )
 
 // etcdctl restores snapshots up to v3.5, which adds a deprecation warning. In v3.6 it only prints its usage.
-func TestRestoreMovedFromOneProgramToTheOther(t *testing.T) {
-	r := newRig(t)
-	r.must("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save snap.db")
-	r.must("unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; export ETCDCTL_API=3")
+func TestRestoreMovedFromEtcdctlToEtcdutl(t *testing.T) {
+	r := newTestCluster(t)
+	r.mustRun("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save snap.db")
+	r.mustRun("unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; export ETCDCTL_API=3")
 	for release, want := range map[string]struct {
 		says string
 		ctl  bool
@@ -22,34 +22,34 @@ func TestRestoreMovedFromOneProgramToTheOther(t *testing.T) {
 		"v1.36": {"Error: unknown flag: --data-dir", false, 0},
 	} {
 		r.release = release
-		stdout, stderr, exit := r.enter("etcdctl snapshot restore snap.db --data-dir by-ctl-" + release)
+		stdout, stderr, exit := r.runCommand("etcdctl snapshot restore snap.db --data-dir by-ctl-" + release)
 		require.Equal(t, want.ctl, exit == 0, release)
 		require.Contains(t, stderr, want.says, release)
-		require.Equal(t, want.ctl, r.machine.Disk().Exists(dir+"/by-ctl-"+release+"/member/snap/db"), release)
+		require.Equal(t, want.ctl, r.machine.Disk().Exists(workDir+"/by-ctl-"+release+"/member/snap/db"), release)
 		if !want.ctl {
 			require.Contains(t, stdout, "etcdctl snapshot <subcommand> [flags]")
 		}
-		_, _, exit = r.enter("etcdutl snapshot restore snap.db --data-dir by-utl-" + release)
+		_, _, exit = r.runCommand("etcdutl snapshot restore snap.db --data-dir by-utl-" + release)
 		require.Equal(t, want.utl, exit, release)
 	}
 }
 
 // A snapshot save without certificates hangs forever. If it is interrupted, it leaves only the unusable .part file.
 func TestInterruptedSnapshotLeavesItsTemporaryFile(t *testing.T) {
-	r := newRig(t)
-	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
-	_, _, exit := r.enter("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 timeout 30 etcdctl snapshot save x.db")
+	r := newTestCluster(t)
+	r.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
+	_, _, exit := r.runCommand("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 timeout 30 etcdctl snapshot save x.db")
 	require.Equal(t, 124, exit)
-	require.True(t, r.machine.Disk().Exists(dir+"/x.db.part"))
-	require.False(t, r.machine.Disk().Exists(dir+"/x.db"))
-	_, _, exit = r.enter("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save x.db --command-timeout=5s")
+	require.True(t, r.machine.Disk().Exists(workDir+"/x.db.part"))
+	require.False(t, r.machine.Disk().Exists(workDir+"/x.db"))
+	_, _, exit = r.runCommand("ETCDCTL_ENDPOINTS=https://127.0.0.1:27401 etcdctl snapshot save x.db --command-timeout=5s")
 	require.Equal(t, 5, exit)
-	require.False(t, r.machine.Disk().Exists(dir+"/x.db.part"))
+	require.False(t, r.machine.Disk().Exists(workDir+"/x.db.part"))
 }
 
 // Up to v3.3, etcdctl defaults to the v2 API. Since v3.6, it supports only the v3 API.
-func TestVersionsOfTheAPIAreChosenByAVariable(t *testing.T) {
-	r := newRig(t)
+func TestEnvironmentVariableSelectsAPIVersion(t *testing.T) {
+	r := newTestCluster(t)
 	for _, c := range []struct {
 		release, command, says string
 		exit                   int
@@ -62,16 +62,16 @@ func TestVersionsOfTheAPIAreChosenByAVariable(t *testing.T) {
 		{"v1.36", "ETCDCTL_API=2 etcdctl version", "etcdctl version: 3.6.8\nAPI version: 3.6\n", 0},
 	} {
 		r.release = c.release
-		stdout, _, exit := r.enter(c.command)
+		stdout, _, exit := r.runCommand(c.command)
 		require.Equal(t, c.says, stdout, c.command)
 		require.Equal(t, c.exit, exit, c.command)
 	}
 }
 
 // An invalid certificate, a mismatched key or an incomplete pair is reported before any request is sent.
-func TestWrongFilesAreToldAtOnce(t *testing.T) {
-	r := newRig(t)
-	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; echo no > text")
+func TestInvalidTLSFilesFailImmediately(t *testing.T) {
+	r := newTestCluster(t)
+	r.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; echo no > text")
 	for flags, want := range map[string]string{
 		"--cert=client.crt":                       "KeyFile and CertFile must both be present[key: , cert: client.crt]",
 		"--cert=text --key=client.key":            "tls: failed to find any PEM data in certificate input",
@@ -80,7 +80,7 @@ func TestWrongFilesAreToldAtOnce(t *testing.T) {
 		"--cacert=":                               "empty string is passed to --cacert option",
 	} {
 		before := r.kernel.Now()
-		_, stderr, exit := r.enter("etcdctl get x " + flags)
+		_, stderr, exit := r.runCommand("etcdctl get x " + flags)
 		require.Equal(t, "Error: "+want+"\n", stderr, flags)
 		require.Equal(t, 128, exit, flags)
 		require.Less(t, r.kernel.Now().Sub(before).Seconds(), 0.1, flags)
@@ -90,30 +90,30 @@ func TestWrongFilesAreToldAtOnce(t *testing.T) {
 // A member can be started manually and exits with its parent command. Subcommands that course notes mistakenly pass to
 // etcd are rejected.
 func TestMembersRunInTheForeground(t *testing.T) {
-	r := newRig(t)
-	_, stderr, exit := r.enter("timeout 5 etcd --data-dir new --listen-peer-urls http://127.0.0.1:1 " +
+	r := newTestCluster(t)
+	_, stderr, exit := r.runCommand("timeout 5 etcd --data-dir new --listen-peer-urls http://127.0.0.1:1 " +
 		"--listen-client-urls http://127.0.0.1:2 --advertise-client-urls http://127.0.0.1:2")
 	require.Equal(t, 124, exit)
 	require.Contains(t, stderr, "ready to serve client requests")
-	_, stderr, exit = r.enter("etcd --data-dir taken --listen-peer-urls http://127.0.0.1:27402")
+	_, stderr, exit = r.runCommand("etcd --data-dir taken --listen-peer-urls http://127.0.0.1:27402")
 	require.Equal(t, 1, exit)
 	require.Contains(t, stderr, "bind: address already in use")
 	r.release = "v1.13"
-	_, stderr, exit = r.enter("ETCDCTL_API=3 etcd snapshot restore snapshot.db --data-dir /var/lib/etcd-from-backup")
+	_, stderr, exit = r.runCommand("ETCDCTL_API=3 etcd snapshot restore snapshot.db --data-dir /var/lib/etcd-from-backup")
 	require.Equal(t, 1, exit)
 	require.Contains(t, stderr, " E | etcdmain: error verifying flags, 'snapshot' is not a valid flag. See 'etcd --help'.\n")
 }
 
 // Up to v3.3, the client waits only --dial-timeout for a connection and then reports the connection error.
-func TestOldClientsGiveUpWhenTheyAreNotConnected(t *testing.T) {
-	r := newRig(t)
+func TestOldClientsFailAfterDialTimeout(t *testing.T) {
+	r := newTestCluster(t)
 	r.release = "v1.13"
 	for endpoint, want := range map[string]string{
 		"127.0.0.1:2379": "Error:  dial tcp 127.0.0.1:2379: connect: connection refused\n",
 		peerURL(1):       "Error:  context deadline exceeded\n",
 	} {
 		began := r.kernel.Now()
-		_, stderr, exit := r.enter("ETCDCTL_API=3 ETCDCTL_ENDPOINTS=" + endpoint + " etcdctl get x")
+		_, stderr, exit := r.runCommand("ETCDCTL_API=3 ETCDCTL_ENDPOINTS=" + endpoint + " etcdctl get x")
 		require.Equal(t, want, stderr)
 		require.Equal(t, 2, exit)
 		require.InDelta(t, 2, r.kernel.Now().Sub(began).Seconds(), 0.1)
@@ -121,7 +121,7 @@ func TestOldClientsGiveUpWhenTheyAreNotConnected(t *testing.T) {
 }
 
 func TestUsersAndRolesAreRefusedByName(t *testing.T) {
-	r := newRig(t)
+	r := newTestCluster(t)
 	for _, c := range []struct{ command, refused string }{
 		{"etcdctl auth enable", "etcdctl auth enable"},
 		{"etcdctl user add alice --no-password", "etcdctl user add"},
@@ -130,7 +130,7 @@ func TestUsersAndRolesAreRefusedByName(t *testing.T) {
 		{"etcdctl --password secret endpoint health", "--password"},
 		{"ETCDCTL_USER=root:secret etcdctl snapshot save a.db", "--user"},
 	} {
-		_, stderr, exit := r.enter(c.command)
+		_, stderr, exit := r.runCommand(c.command)
 		require.Contains(t, stderr, "Error: "+c.refused+" is not modelled by ksim", c.command)
 		require.NotZero(t, exit, c.command)
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // testCluster reproduces the setup of the recordings: etcd members with TLS on different ports of one machine.
-type rig struct {
+type testCluster struct {
 	admin.Cluster // nil; testCluster implements only the methods that etcdctl needs
 	t             *testing.T
 	kernel        *sim.Kernel
@@ -29,16 +29,16 @@ type rig struct {
 	members       map[int]*hardware.Process
 	session       *shell.Session
 	release       string
-	managed       int // the number of control plane machines that Spec reports
+	controlPlanes int // the number of control plane machines that Spec reports
 }
 
-const dir = "/root/truth"
+const workDir = "/root/truth"
 
-func newRig(t *testing.T) *rig {
+func newTestCluster(t *testing.T) *testCluster {
 	k := sim.New(1)
 	t.Cleanup(k.Close)
 	dc := hardware.New(k, hardware.NetworkConfig{})
-	r := &rig{t: t, kernel: k, machine: dc.AddMachine(hardware.MachineSpec{Name: "vm", Fsync: time.Millisecond}),
+	r := &testCluster{t: t, kernel: k, machine: dc.AddMachine(hardware.MachineSpec{Name: "vm", Fsync: time.Millisecond}),
 		members: map[int]*hardware.Process{}, release: "v1.36"}
 	r.machine.PowerOn()
 	r.sleep(time.Minute)
@@ -52,33 +52,35 @@ func newRig(t *testing.T) *rig {
 		r.start(n, "new")
 	}
 	r.session = shell.NewSession(r, "vm")
-	r.session.Dir = dir
-	r.must("export ETCDCTL_ENDPOINTS=https://127.0.0.1:27401,https://127.0.0.1:27403,https://127.0.0.1:27405 " +
-		"ETCDCTL_CACERT=" + dir + "/ca.crt ETCDCTL_CERT=" + dir +
-		"/client.crt ETCDCTL_KEY=" + dir + "/client.key")
+	r.session.Dir = workDir
+	r.mustRun("export ETCDCTL_ENDPOINTS=https://127.0.0.1:27401,https://127.0.0.1:27403,https://127.0.0.1:27405 " +
+		"ETCDCTL_CACERT=" + workDir + "/ca.crt ETCDCTL_CERT=" + workDir +
+		"/client.crt ETCDCTL_KEY=" + workDir + "/client.key")
 	r.sleep(10 * time.Second)
 	return r
 }
 
-func (r *rig) Kernel() *sim.Kernel { return r.kernel }
-func (r *rig) Spec() *spec.Cluster {
-	return &spec.Cluster{Kubernetes: r.release, ControlPlanes: r.managed}
+func (r *testCluster) Kernel() *sim.Kernel { return r.kernel }
+func (r *testCluster) Spec() *spec.ClusterSpec {
+	return &spec.ClusterSpec{Kubernetes: r.release, ControlPlanes: r.controlPlanes}
 }
-func (r *rig) Machine(name string) *hardware.Machine {
+func (r *testCluster) Machine(name string) *hardware.Machine {
 	return r.machine.Datacenter().Machine(name)
 }
 
-func (r *rig) sleep(d time.Duration) { require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d))) }
+func (r *testCluster) sleep(d time.Duration) {
+	require.NoError(r.t, r.kernel.RunUntil(r.kernel.Now().Add(d)))
+}
 
-func (r *rig) write(name, text string) {
-	require.NoError(r.t, r.machine.Disk().WriteFile(dir+"/"+name, []byte(text)))
+func (r *testCluster) write(name, text string) {
+	require.NoError(r.t, r.machine.Disk().WriteFile(workDir+"/"+name, []byte(text)))
 }
 
 func peerURL(n int) string { return fmt.Sprintf("https://127.0.0.1:%d", 27400+2*n) }
 
 // start starts member n with the given --initial-cluster-state. A joining member lists all members that it expects to
 // find.
-func (r *rig) start(n int, state string) {
+func (r *testCluster) start(n int, state string) {
 	var cluster []string
 	for i := 1; i <= max(3, n); i++ {
 		cluster = append(cluster, fmt.Sprintf("etcd-%d=%s", i, peerURL(i)))
@@ -86,120 +88,120 @@ func (r *rig) start(n int, state string) {
 	r.startWith(n, state, strings.Join(cluster, ","), "etcd-"+strconv.Itoa(n))
 }
 
-func (r *rig) startWith(n int, state, cluster, data string) {
+func (r *testCluster) startWith(n int, state, cluster, data string) {
 	client := fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n)
-	argv := []string{"--ksim-version=3.6.16", "--name=etcd-" + strconv.Itoa(n), "--data-dir=" + dir + "/" + data,
+	argv := []string{"--ksim-version=3.6.16", "--name=etcd-" + strconv.Itoa(n), "--data-dir=" + workDir + "/" + data,
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peerURL(n),
 		"--initial-advertise-peer-urls=" + peerURL(n), "--initial-cluster=" + cluster, "--initial-cluster-state=" + state,
 		"--initial-cluster-token=a2", // with this token, the member IDs sort like the recorded ones
-		"--cert-file=" + dir + "/server.crt", "--trusted-ca-file=" + dir + "/ca.crt", "--client-cert-auth"}
-	r.members[n] = r.machine.Start("etcd", func(p *hardware.Process) { raft.MainLogging(p, argv, r.logTo(n)) })
+		"--cert-file=" + workDir + "/server.crt", "--trusted-ca-file=" + workDir + "/ca.crt", "--client-cert-auth"}
+	r.members[n] = r.machine.Start("etcd", func(p *hardware.Process) { raft.MainWithLogSink(p, argv, r.logTo(n)) })
 }
 
 // logTo returns a logger that writes member n's log to a file, as the recording script did.
-func (r *rig) logTo(n int) func(*logline.Line) {
-	name := fmt.Sprintf("%s/etcd-%d.log", dir, n)
+func (r *testCluster) logTo(n int) func(*logline.Line) {
+	name := fmt.Sprintf("%s/etcd-%d.log", workDir, n)
 	before, _ := r.machine.Disk().ReadFile(name)
 	lines := []fmt.Stringer{bytes.NewBuffer(before)}
 	return func(line *logline.Line) {
 		lines = append(lines, line)
 		written := lines
-		_ = r.machine.Disk().Write(name, &hardware.Rendered{Text: func() []byte { // cannot fail: the disk is not full
+		_ = r.machine.Disk().Write(name, &hardware.LazyText{Text: func() []byte { // cannot fail: the disk is not full
 			text := written[0].String()
 			for _, l := range written[1:] {
 				text += l.String() + "\n"
 			}
-			return []byte(strings.ReplaceAll(text, dir+"/", "")) // the recorded members ran in workDir and logged relative paths
+			return []byte(strings.ReplaceAll(text, workDir+"/", "")) // the recorded members ran in workDir and logged relative paths
 		}})
 	}
 }
 
 // startSmallMember replaces all members with one that has no TLS and a 1 MB quota, for the recordings of a full
 // database.
-func (r *rig) small() {
+func (r *testCluster) startSmallMember() {
 	for n := range r.members {
 		r.kill(n)
 	}
-	r.plain("small", 27421, "--quota-backend-bytes=1000000")
-	r.must("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
+	r.startPlainMember("small", 27421, "--quota-backend-bytes=1000000")
+	r.mustRun("unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY")
 }
 
 // startPlainMember starts a member without TLS and makes it the only endpoint.
-func (r *rig) plain(name string, port int, more ...string) {
+func (r *testCluster) startPlainMember(name string, port int, more ...string) {
 	client, peer := fmt.Sprintf("http://127.0.0.1:%d", port), fmt.Sprintf("http://127.0.0.1:%d", port+1)
-	argv := append([]string{"--ksim-version=3.6.16", "--name=" + name, "--data-dir=" + dir + "/" + name,
+	argv := append([]string{"--ksim-version=3.6.16", "--name=" + name, "--data-dir=" + workDir + "/" + name,
 		"--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
 		"--initial-advertise-peer-urls=" + peer, "--initial-cluster=" + name + "=" + peer}, more...)
 	r.machine.Start("etcd", func(p *hardware.Process) { raft.Main(p, argv) })
-	r.must("export ETCDCTL_ENDPOINTS=" + client)
+	r.mustRun("export ETCDCTL_ENDPOINTS=" + client)
 	r.sleep(3 * time.Second)
 }
 
-func (r *rig) kill(n int) { r.members[n].Signal(hardware.SIGKILL) }
+func (r *testCluster) kill(n int) { r.members[n].Signal(hardware.SIGKILL) }
 
-func (r *rig) server(n int) *raft.Server {
+func (r *testCluster) server(n int) *raft.Server {
 	s, _ := r.members[n].View().(*raft.Server)
 	return s
 }
 
 // makeLeader moves leadership to member n.
-func (r *rig) lead(n int) {
-	r.must(fmt.Sprintf("etcdctl move-leader %x || true", r.server(n).MemberID()))
+func (r *testCluster) makeLeader(n int) {
+	r.mustRun(fmt.Sprintf("etcdctl move-leader %x || true", r.server(n).MemberID()))
 	r.sleep(time.Second)
 }
 
-func (r *rig) removeUnstarted() {
+func (r *testCluster) removeUnstarted() {
 	for range 2 {
-		r.enter("etcdctl member remove $(etcdctl member list | grep unstarted | head -1 | cut -d, -f1)")
+		r.runCommand("etcdctl member remove $(etcdctl member list | grep unstarted | head -1 | cut -d, -f1)")
 	}
 }
 
 // writeCorruptFiles creates the damaged files that the recording script derived from snap.db.
-func (r *rig) spoil() {
+func (r *testCluster) writeCorruptFiles() {
 	disk := r.machine.Disk()
-	disk.MakeDir(dir + "/rest-empty")
-	content, err := disk.Read(dir + "/snap.db")
+	disk.MakeDir(workDir + "/rest-empty")
+	content, err := disk.Read(workDir + "/snap.db")
 	require.NoError(r.t, err)
 	saved := content.(*raft.Database)
-	require.NoError(r.t, disk.Write(dir+"/bad.db", saved.Corrupt()))
-	require.NoError(r.t, disk.Write(dir+"/short.db", saved.WithoutHash()))
-	require.NoError(r.t, disk.Write(dir+"/copied.db", saved.WithoutHash()))
+	require.NoError(r.t, disk.Write(workDir+"/bad.db", saved.Corrupt()))
+	require.NoError(r.t, disk.Write(workDir+"/short.db", saved.WithoutHash()))
+	require.NoError(r.t, disk.Write(workDir+"/copied.db", saved.WithoutHash()))
 	r.write("garbage.db", strings.Repeat("x", 3000))
 	r.write("big.txt", strings.Repeat("x", 200000))
 }
 
-func (r *rig) must(command string) {
-	stdout, stderr, exit := r.enter(command)
+func (r *testCluster) mustRun(command string) {
+	stdout, stderr, exit := r.runCommand(command)
 	require.Zero(r.t, exit, "%s\n%s%s", command, stdout, stderr)
 }
 
 var (
-	watching = regexp.MustCompile(`^\((timeout .*) & sleep 1; (.*); wait\)$`)
-	killing  = regexp.MustCompile(`kill -9 (?:\$\(cat etcd-\d.pid\) ?)+(; )?`)
-	numbers  = regexp.MustCompile(`etcd-(\d).pid`)
-	starting = regexp.MustCompile(`bash m.sh start (\d) (\w+) (\S+?)( \S+)?; `)
-	awk      = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
+	watchPattern   = regexp.MustCompile(`^\((timeout .*) & sleep 1; (.*); wait\)$`)
+	killPattern    = regexp.MustCompile(`kill -9 (?:\$\(cat etcd-\d.pid\) ?)+(; )?`)
+	pidFilePattern = regexp.MustCompile(`etcd-(\d).pid`)
+	startPattern   = regexp.MustCompile(`bash m.sh start (\d) (\w+) (\S+?)( \S+)?; `)
+	awkPattern     = regexp.MustCompile(`\$\(etcdctl endpoint status \| awk [^)]*"(true|false)"\{print \$(\d)(;exit)?\}'\)`)
 )
 
 // runCommand runs a recorded command line, emulating the parts that the simulated shell cannot run.
-func (r *rig) enter(command string) (stdout, stderr string, exit int) {
-	for _, m := range numbers.FindAllStringSubmatch(killing.FindString(command), -1) {
+func (r *testCluster) runCommand(command string) (stdout, stderr string, exit int) {
+	for _, m := range pidFilePattern.FindAllStringSubmatch(killPattern.FindString(command), -1) {
 		n, _ := strconv.Atoi(m[1])
 		r.kill(n)
 	}
-	command = killing.ReplaceAllString(command, "")
+	command = killPattern.ReplaceAllString(command, "")
 	command = strings.TrimPrefix(command, `head -c 200000 /dev/zero | tr '\0' x > big.txt; `)
-	if m := starting.FindStringSubmatch(command); m != nil {
+	if m := startPattern.FindStringSubmatch(command); m != nil {
 		n, _ := strconv.Atoi(m[1])
 		data := strings.TrimSpace(m[4])
 		if data == "" {
 			data = "etcd-" + m[1]
 		}
 		r.startWith(n, m[2], m[3], data)
-		command = starting.ReplaceAllString(command, "")
+		command = startPattern.ReplaceAllString(command, "")
 	}
-	command = awk.ReplaceAllStringFunc(command, func(text string) string {
-		m := awk.FindStringSubmatch(text)
+	command = awkPattern.ReplaceAllStringFunc(command, func(text string) string {
+		m := awkPattern.FindStringSubmatch(text)
 		for n := 1; n <= 3; n++ {
 			if s := r.server(n); s != nil && fmt.Sprint(s.Role() == "leader") == m[1] {
 				return map[string]string{"1": fmt.Sprintf("https://127.0.0.1:%d", 27399+2*n),
@@ -208,7 +210,7 @@ func (r *rig) enter(command string) (stdout, stderr string, exit int) {
 		}
 		return text
 	})
-	if m := watching.FindStringSubmatch(command); m != nil {
+	if m := watchPattern.FindStringSubmatch(command); m != nil {
 		watch := shell.NewSession(r, "vm")
 		watch.Environment = r.session.Environment.Clone()
 		a, b := watch.Run(m[1]), r.session.Run("sleep 1; "+m[2])
@@ -219,7 +221,7 @@ func (r *rig) enter(command string) (stdout, stderr string, exit int) {
 	return result.Stdout, result.Stderr, result.Exit
 }
 
-func (r *rig) await(f *sim.Future[shell.Result]) shell.Result {
+func (r *testCluster) await(f *sim.Future[shell.Result]) shell.Result {
 	var done *shell.Result
 	f.Then(r.kernel.Root(), func(result shell.Result, _ error) { done = &result })
 	for end := r.kernel.Now().Add(time.Minute); done == nil; {

@@ -35,7 +35,7 @@ const snapshotExample = `  # Save snapshot to a given file
   # Save snapshot with desirable time format
   etcdctl snapshot save /mnt/backup/etcd/backup_$(date +%Y%m%d_%H%M%S).db`
 
-func (c *ctl) snapshotCommand() *command {
+func (c *invocation) snapshotCommand() *command {
 	cmd := &command{Use: "snapshot <subcommand>", Short: "Manages etcd node snapshots"}
 	save := &command{Use: "save <filename>", Short: "Stores an etcd node backend snapshot to a given file",
 		Run: c.run(c.snapshotSave)}
@@ -59,7 +59,7 @@ func (c *ctl) snapshotCommand() *command {
 	return cmd
 }
 
-func (c *ctl) snapshotSave(cmd *command, args []string) error {
+func (c *invocation) snapshotSave(cmd *command, args []string) error {
 	if len(args) != 1 {
 		if c.minor < 6 {
 			return exitf(exitBadArgs, "snapshot save expects one argument")
@@ -70,13 +70,13 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
-	within := forever
+	within := noTimeout
 	if cmd.Flags().Changed("command-timeout") {
-		within = c.global.command
+		within = c.global.commandTimeout
 	}
-	c.hangs = within == forever && c.minor >= 4
-	version, err := c.save(s, args[0], within)
-	var unconnected *exit
+	c.waitsForever = within == noTimeout && c.minor >= 4
+	version, err := c.saveSnapshot(s, args[0], within)
+	var unconnected *statusError
 	if errors.As(err, &unconnected) && c.minor < 4 {
 		if c.minor < 3 && c.handshakeError != nil && !s.credentials.TLS {
 			// The v3.2 client considers itself connected as soon as the port is open.
@@ -85,7 +85,7 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 		return unconnected
 	}
 	if err != nil {
-		return &exit{exitInterrupted, err}
+		return &statusError{exitInterrupted, err}
 	}
 	c.Printf("Snapshot saved at %s\n", args[0])
 	if c.minor >= 6 {
@@ -95,7 +95,7 @@ func (c *ctl) snapshotSave(cmd *command, args []string) error {
 }
 
 // saveSnapshot downloads one member's database to a file, like snapshot.SaveWithVersion.
-func (c *ctl) save(s *spec, name string, within time.Duration) (version string, err error) {
+func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Duration) (version string, err error) {
 	if len(s.endpoints) != 1 {
 		return "", fmt.Errorf("snapshot must be requested to one selected node, not multiple %v", s.endpoints)
 	}
@@ -111,38 +111,38 @@ func (c *ctl) save(s *spec, name string, within time.Duration) (version string, 
 	if err := c.Env.Machine.Disk().WriteFile(part, nil); err != nil {
 		return "", fmt.Errorf("could not open %s.part (open %s.part: %w)", name, name, err)
 	}
-	version, err = c.receive(client, s, name, within)
+	version, err = c.receiveSnapshot(client, s, name, within)
 	c.Env.Machine.Disk().Remove(part) // not deferred: a process that is interrupted or killed leaves the file behind
 	return version, err
 }
 
 // receiveSnapshot streams a member's database into a temporary file and renames that to name.
-func (c *ctl) receive(client *raft.Client, s *spec, name string, within time.Duration) (version string, err error) {
+func (c *invocation) receiveSnapshot(client *raft.Client, s *clientSpec, name string, within time.Duration) (version string, err error) {
 	disk, part := c.Env.Machine.Disk(), c.Env.Path(name+".part")
-	c.log("info", "", c.at("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
+	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
 	began := c.proc.Now()
-	r, err := askOf[*raft.SnapshotResponse](c, client, &raft.SnapshotRequest{}, within)
+	r, err := sendRequest[*raft.SnapshotResponse](c, client, &raft.SnapshotRequest{}, within)
 	if err != nil {
 		return "", err
 	}
-	c.log("info", "client", c.at("v3@v"+c.version+"/maintenance.go", 236, 212), "opened snapshot stream; downloading")
-	c.log("info", "", c.at("snapshot/v3_snapshot.go", 96, 73), "fetching snapshot", "endpoint", s.endpoints[0])
+	c.log("info", "client", c.sourceLocation("v3@v"+c.version+"/maintenance.go", 236, 212), "opened snapshot stream; downloading")
+	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 96, 73), "fetching snapshot", "endpoint", s.endpoints[0])
 	c.proc.Sleep(time.Duration(r.Content.Size()) * time.Second / snapshotBandwidth)
 	if err := disk.Write(part, r.Content); err != nil {
 		return "", fmt.Errorf("could not write snapshot: write %s.part: %w", name, err)
 	}
-	c.log("info", "client", c.at("v3@v"+c.version+"/maintenance.go", 302, 220), "completed snapshot read; closing")
-	c.sync(part)
+	c.log("info", "client", c.sourceLocation("v3@v"+c.version+"/maintenance.go", 302, 220), "completed snapshot read; closing")
+	c.syncFile(part)
 	fields := []any{"endpoint", s.endpoints[0], "size", humanize.Bytes(uint64(r.Content.Size())), "took",
 		c.proc.Now().Sub(began).String()}
 	if c.minor >= 6 {
 		fields = append(fields, "etcd-version", r.Content.Version())
 	}
-	c.log("info", "", c.at("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
+	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
 	if err := disk.Rename(part, c.Env.Path(name)); err != nil {
 		return "", fmt.Errorf("could not rename %s.part to %s (%w)", name, name, err)
 	}
-	c.log("info", "", c.at("snapshot/v3_snapshot.go", 121, 97), "saved", "path", name)
+	c.log("info", "", c.sourceLocation("snapshot/v3_snapshot.go", 121, 97), "saved", "path", name)
 	return r.Content.Version(), nil
 }
 
@@ -151,14 +151,14 @@ func (c *ctl) receive(client *raft.Client, s *spec, name string, within time.Dur
 const snapshotBandwidth = 100 << 20
 
 // syncFile blocks until a file has been flushed to disk.
-func (c *ctl) sync(file string) {
+func (c *invocation) syncFile(file string) {
 	done := sim.NewFuture[bool]()
 	c.Env.Machine.Disk().Sync(file, c.process.Scope(), func(err error) { done.Resolve(true, err) })
 	_, _ = done.Await(c.proc, sim.Forever) // cannot fail: the file was just written
 }
 
 // openDatabase reads a database file. verb ("open" or "stat") is the operation named in the error for a missing file.
-func (c *ctl) open(name, verb string) (*raft.Database, error) {
+func (c *invocation) openDatabase(name, verb string) (*raft.Database, error) {
 	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", verb, name, err)

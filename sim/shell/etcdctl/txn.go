@@ -13,7 +13,7 @@ import (
 
 // Models etcdctl txn (ctlv3/command/txn_command.go and util.go, v3.6).
 
-func (c *ctl) txnCommand() *command {
+func (c *invocation) txnCommand() *command {
 	cmd := &command{Use: "txn [options]", Short: "Txn processes all the requests in one transaction",
 		Long: `Txn reads multiple etcd requests from standard input and applies them as a single atomic transaction.
 
@@ -49,20 +49,20 @@ Refer to https://github.com/etcd-io/etcd/blob/main/etcdctl/README.md#txn-options
 		}
 		request, err := c.readTxn(*interactive)
 		if err != nil {
-			return &exit{exitInvalidInput, err}
+			return &statusError{exitInvalidInput, err}
 		}
-		r, err := askOf[*raft.TxnResponse](c, client, request, forever)
+		r, err := sendRequest[*raft.TxnResponse](c, client, request, noTimeout)
 		if err != nil {
 			return err
 		}
-		return c.show((*transacted)(r))
+		return c.printResult((*txnResult)(r))
 	})
 	return cmd
 }
 
 // readTxn reads a transaction's three parts from standard input, each ended by an empty line.
-func (c *ctl) readTxn(interactive bool) (*raft.TxnRequest, error) {
-	lines := strings.SplitAfter(c.Stdin.All(c.proc), "\n")
+func (c *invocation) readTxn(interactive bool) (*raft.TxnRequest, error) {
+	lines := strings.SplitAfter(c.Stdin.ReadAll(c.proc), "\n")
 	part := func(prompt string, each func(line string) error) error {
 		if interactive {
 			c.Printf("%s\n", prompt)
@@ -104,7 +104,7 @@ func (c *ctl) readTxn(interactive bool) (*raft.TxnRequest, error) {
 	return r, part("failure requests (get, put, del):", operation(&r.Failure))
 }
 
-func (c *ctl) parseOperation(line string) (op raft.RequestOp, err error) {
+func (c *invocation) parseOperation(line string) (op raft.RequestOp, err error) {
 	args := argify(line)
 	if len(args) < 2 {
 		return op, fmt.Errorf("invalid txn compare request: %s", line)
@@ -176,30 +176,30 @@ func parseCompare(line string) (cmp raft.Compare, err error) {
 }
 
 // txnResult is the printable result of a transaction.
-type transacted raft.TxnResponse
+type txnResult raft.TxnResponse
 
 // opResult returns the result of the transaction's i-th operation, whose header contains only the revision
 // (etcdserver/txn/txn.go).
-func (r *transacted) part(i int) result {
+func (r *txnResult) opResult(i int) result {
 	op, header := &r.Responses[i], raft.ResponseHeader{Revision: r.Header.Revision}
 	switch {
 	case op.Range != nil:
 		answer := *op.Range
 		answer.Header = header
-		return &gotten{&answer, false}
+		return &getResult{&answer, false}
 	case op.Put != nil:
 		answer := *op.Put
 		answer.Header = header
-		return (*written)(&answer)
+		return (*putResult)(&answer)
 	case op.DeleteRange != nil:
 		answer := *op.DeleteRange
 		answer.Header = header
-		return (*deleted)(&answer)
+		return (*deleteResult)(&answer)
 	}
-	return (*transacted)(op.Txn)
+	return (*txnResult)(op.Txn)
 }
 
-func (r *transacted) simple(c *ctl) {
+func (r *txnResult) printSimple(c *invocation) {
 	outcome := "FAILURE"
 	if r.Succeeded {
 		outcome = "SUCCESS"
@@ -207,19 +207,19 @@ func (r *transacted) simple(c *ctl) {
 	c.Printf("%s\n", outcome)
 	for i := range r.Responses {
 		c.Printf("\n")
-		r.part(i).simple(c)
+		r.opResult(i).printSimple(c)
 	}
 }
 
-func (r *transacted) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *txnResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	c.Printf("\"Succeeded\" : %t\n", r.Succeeded)
 	for i := range r.Responses {
-		r.part(i).fields(c)
+		r.opResult(i).printFields(c)
 	}
 }
 
-func (r *transacted) json() any {
+func (r *txnResult) jsonValue() any {
 	type response struct {
 		Response map[string]any
 	}
@@ -234,7 +234,7 @@ func (r *transacted) json() any {
 		case op.Txn != nil:
 			name = "response_txn"
 		}
-		list = append(list, response{map[string]any{name: r.part(i).json()}})
+		list = append(list, response{map[string]any{name: r.opResult(i).jsonValue()}})
 	}
 	return struct {
 		Header    header     `json:"header,omitempty"`

@@ -16,14 +16,14 @@ import (
 type command = cobra.Command
 
 // exactlyOneArg is a cobra argument validator that requires one argument.
-func exactlyOne(cmd *command, args []string) error { return cobra.ExactArgs(1)(cmd, args) }
+func exactlyOneArg(cmd *command, args []string) error { return cobra.ExactArgs(1)(cmd, args) }
 
 // usage prints a command's help, always to standard output.
-func (c *ctl) usage(cmd *command) error {
+func (c *invocation) usage(cmd *command) error {
 	var b strings.Builder
 	name := cmd.Name()
 	if cmd.HasParent() {
-		name = nameBelow(cmd, cmd.Root())
+		name = relativeCommandPath(cmd, cmd.Root())
 	}
 	fmt.Fprintf(&b, "NAME:\n%s\n\nUSAGE:\n%s\n", indent(name+" - "+cmd.Short), indent(cmd.UseLine()))
 	if !cmd.HasParent() {
@@ -59,7 +59,7 @@ func (c *ctl) usage(cmd *command) error {
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
 
 // relativeCommandPath returns the words that select cmd, starting below the command start.
-func nameBelow(cmd, start *command) string {
+func relativeCommandPath(cmd, start *command) string {
 	name := cmd.Name()
 	for cmd.HasParent() && cmd.Parent().Name() != start.Name() {
 		cmd = cmd.Parent()
@@ -71,7 +71,7 @@ func nameBelow(cmd, start *command) string {
 func listCommands(b *strings.Builder, cmd, start *command) {
 	for _, sub := range cmd.Commands() {
 		if sub.Runnable() {
-			fmt.Fprintf(b, "%s\n", indent(nameBelow(sub, start)+"\t"+sub.Short))
+			fmt.Fprintf(b, "%s\n", indent(relativeCommandPath(sub, start)+"\t"+sub.Short))
 		}
 		listCommands(b, sub, start)
 	}
@@ -102,9 +102,9 @@ func flagUsages(flags *pflag.FlagSet) string {
 
 // addUnmodeledCommands adds check, and stubs for the etcdctl commands that are not modeled. The stubs appear in the
 // help and fail when run.
-func (c *ctl) addOthers(root *command) {
+func (c *invocation) addUnmodeledCommands(root *command) {
 	refuse := func(use, short string) *command {
-		return flagged(&command{Use: use, Short: short,
+		return withHelpFlags(&command{Use: use, Short: short,
 			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, // report that the command is not modeled, rather than an unknown flag
 			Run: c.run(func(cmd *command, _ []string) error {
 				return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
@@ -149,7 +149,7 @@ func (c *ctl) addOthers(root *command) {
 }
 
 // withHelpFlags defines the flags of an unmodeled command so that its help is complete.
-func flagged(cmd *command) *command {
+func withHelpFlags(cmd *command) *command {
 	f := cmd.Flags()
 	switch name, _, _ := strings.Cut(cmd.Use, " "); name {
 	case "make-mirror":

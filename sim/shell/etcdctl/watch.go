@@ -19,7 +19,7 @@ type watchFlags struct {
 	exec   []string // the command to run for each event
 }
 
-func (c *ctl) watchCommand() *command {
+func (c *invocation) watchCommand() *command {
 	cmd := &command{
 		Use:   "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
 		Short: "Watches events stream on keys or prefixes"}
@@ -34,7 +34,7 @@ func (c *ctl) watchCommand() *command {
 			return exitf(exitError, "etcdctl watch --interactive is not modelled by ksim")
 		}
 		if err := c.watchRange(w, args); err != nil {
-			return &exit{exitBadArgs, err}
+			return &statusError{exitBadArgs, err}
 		}
 		client, err := c.connect(cmd)
 		if err != nil {
@@ -48,7 +48,7 @@ func (c *ctl) watchCommand() *command {
 var errBadArgsNum = errors.New("bad number of arguments")
 
 // watchRange sets the watched key range from the arguments or the ETCDCTL_WATCH_* variables.
-func (c *ctl) watchRange(w *watchFlags, args []string) error {
+func (c *invocation) watchRange(w *watchFlags, args []string) error {
 	if i := slices.Index(c.Args, "--"); i == len(c.Args)-1 {
 		return errors.New("bad number of arguments (found separator --, but no commands)")
 	} else if i >= 0 {
@@ -87,7 +87,7 @@ func (c *ctl) watchRange(w *watchFlags, args []string) error {
 }
 
 // watch prints events until the watch ends.
-func (c *ctl) watch(client *raft.Client, w *watchFlags) error {
+func (c *invocation) watch(client *raft.Client, w *watchFlags) error {
 	responses := sim.NewQueue[*raft.WatchResponse](c.proc.Kernel())
 	client.Watch(&w.WatchRequest, func(r *raft.WatchResponse) {
 		kept := *r
@@ -104,11 +104,11 @@ func (c *ctl) watch(client *raft.Client, w *watchFlags) error {
 		if r.IsProgressNotify() {
 			c.Printf("progress notify: %d\n", r.Header.Revision)
 		}
-		if err := c.show((*watched)(r)); err != nil {
+		if err := c.printResult((*watchResult)(r)); err != nil {
 			return err
 		}
 		for i := range r.Events {
-			if err := c.runFor(w.exec, r, &r.Events[i]); err != nil {
+			if err := c.execForEvent(w.exec, r, &r.Events[i]); err != nil {
 				return err
 			}
 		}
@@ -119,7 +119,7 @@ func (c *ctl) watch(client *raft.Client, w *watchFlags) error {
 }
 
 // execForEvent runs a command with the event's details in environment variables.
-func (c *ctl) runFor(command []string, r *raft.WatchResponse, e *raft.Event) error {
+func (c *invocation) execForEvent(command []string, r *raft.WatchResponse, e *raft.Event) error {
 	if len(command) == 0 {
 		return nil
 	}
@@ -130,13 +130,13 @@ func (c *ctl) runFor(command []string, r *raft.WatchResponse, e *raft.Event) err
 	env.Set("ETCD_WATCH_VALUE", fmt.Sprintf("%q", e.Kv.Value))
 	if status := c.Exec(c.proc, env, command, c.Streams); status != 0 {
 		c.Failf(0, "command %q error (exit status %d)", command, status)
-		return &exit{exitError, nil}
+		return &statusError{exitError, nil}
 	}
 	return nil
 }
 
 // watchResult is one printable watch response.
-type watched raft.WatchResponse
+type watchResult raft.WatchResponse
 
 func eventName(e *raft.Event) string {
 	if e.Type == raft.EventDelete {
@@ -145,7 +145,7 @@ func eventName(e *raft.Event) string {
 	return "PUT"
 }
 
-func (r *watched) simple(c *ctl) {
+func (r *watchResult) printSimple(c *invocation) {
 	for i := range r.Events {
 		e := &r.Events[i]
 		c.Printf("%s\n", eventName(e))
@@ -156,19 +156,19 @@ func (r *watched) simple(c *ctl) {
 	}
 }
 
-func (r *watched) fields(c *ctl) {
-	c.headerFields(headerOf(r.Header))
+func (r *watchResult) printFields(c *invocation) {
+	c.printHeaderFields(headerOf(r.Header))
 	for i := range r.Events {
 		e := &r.Events[i]
 		c.Printf("\"Type\" : %s\n", eventName(e))
 		if e.PrevKv != nil {
-			c.kvFields("Prev", e.PrevKv)
+			c.printKVFields("Prev", e.PrevKv)
 		}
-		c.kvFields("", e.Kv)
+		c.printKVFields("", e.Kv)
 	}
 }
 
-func (r *watched) json() any {
+func (r *watchResult) jsonValue() any {
 	type event struct {
 		Type   int       `json:"type,omitempty"`
 		Kv     *keyValue `json:"kv,omitempty"`
@@ -181,7 +181,7 @@ func (r *watched) json() any {
 		if e.Type == raft.EventDelete {
 			kind = 1
 		}
-		events = append(events, event{kind, jsonOf(e.Kv), jsonOf(e.PrevKv)})
+		events = append(events, event{kind, toKeyValueJSON(e.Kv), toKeyValueJSON(e.PrevKv)})
 	}
 	return struct {
 		Header          header

@@ -12,12 +12,12 @@ import (
 )
 
 // archive is a compressed tar archive.
-type archive struct{ members []member }
+type archive struct{ members []archiveMember }
 
-type member struct {
-	path    string
-	content hardware.Content // nil for a directory
-	runs    bool
+type archiveMember struct {
+	path       string
+	content    hardware.Content // nil for a directory
+	executable bool
 }
 
 // Size returns the archive's compressed size in bytes, assuming that binaries shrink to a third.
@@ -61,14 +61,14 @@ func tar(c *call) int {
 	}
 	var content hardware.Content
 	if *file == "-" {
-		content = hardware.Bytes(c.Stdin.All(c.Proc))
+		content = hardware.Bytes(c.Stdin.ReadAll(c.Proc))
 	} else if content, err = c.Env.Machine.Disk().Read(c.Env.Path(*file)); err != nil {
 		return c.Failf(trouble, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
 	a, ok := content.(*archive)
 	if data, plain := content.(hardware.Bytes); plain {
-		if a, err = decodeArchive(data); errors.Is(err, errNotModelled) {
+		if a, err = decodeArchive(data); errors.Is(err, errNotModeled) {
 			return c.Failf(trouble, "tar: %v", err)
 		}
 		ok = err == nil
@@ -81,7 +81,7 @@ func tar(c *call) int {
 		return c.Failf(trouble, "tar: %s: Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now",
 			*dir)
 	}
-	return a.unpack(c, f.Args(), func(m member) error {
+	return a.forEachMember(c, f.Args(), func(m archiveMember) error {
 		if *list || *verbose {
 			c.Printf("%s\n", m.path)
 		}
@@ -93,7 +93,7 @@ func tar(c *call) int {
 		if m.content != nil && c.Env.IsDir(c.Env.Path(name)) {
 			return errors.New("Cannot open: File exists")
 		}
-		if save(c, name, m.content, m.runs) != nil {
+		if extractFile(c, name, m.content, m.executable) != nil {
 			return errors.New("Cannot write: No space left on device")
 		}
 		return nil
@@ -132,7 +132,7 @@ func pack(c *call, names []string, dir string, store func(*archive) error) int {
 			if err != nil {
 				continue // skip unreadable files, such as a log that is being written
 			}
-			member := member{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
+			member := archiveMember{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
 				disk.Executable(at)}
 			made.members = append(made.members, member)
 		}
@@ -160,14 +160,14 @@ func (a *archive) store(c *call, file string, verbose, zipped bool) error {
 		return fmt.Errorf("%s: Cannot write: No space left on device", file)
 	case file != "-":
 		return nil
-	case c.Terminal():
+	case c.IsTerminal():
 		return errors.New("Refusing to write archive contents to terminal (missing -f option?)")
 	}
 	return a.encode(c.Stdout, zipped, c.Env.Machine.Clock().Now())
 }
 
 // forEachMember calls do for each wanted member, or for all members if wanted is empty. It returns tar's exit status.
-func (a *archive) unpack(c *call, wanted []string, do func(member) error) int {
+func (a *archive) forEachMember(c *call, wanted []string, do func(archiveMember) error) int {
 	found := map[string]bool{}
 	for _, m := range a.members {
 		take := len(wanted) == 0
@@ -193,7 +193,7 @@ func (a *archive) unpack(c *call, wanted []string, do func(member) error) int {
 
 // extractFile replaces the named file with content, or creates a directory if content is nil. It returns
 // hardware.ErrNoSpace if the disk is full.
-func save(c *call, name string, content hardware.Content, runs bool) error {
+func extractFile(c *call, name string, content hardware.Content, executable bool) error {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
 	if content == nil {
 		disk.MakeDir(full)
@@ -203,6 +203,6 @@ func save(c *call, name string, content hardware.Content, runs bool) error {
 	if err := disk.Write(full, content); err != nil {
 		return err
 	}
-	disk.SetExecutable(full, runs)
+	disk.SetExecutable(full, executable)
 	return nil
 }

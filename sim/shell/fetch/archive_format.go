@@ -14,10 +14,10 @@ import (
 )
 
 // errNotModeled is returned for content that ksim cannot convert to or from the real tar format.
-var errNotModelled = errors.New("not modelled by ksim")
+var errNotModeled = errors.New("not modelled by ksim")
 
 // maxArchiveSize limits the unpacked size of an archive, in bytes. A heuristic: the whole content is kept in memory.
-const largestArchive = 256 << 20
+const maxArchiveSize = 256 << 20
 
 // encode writes the archive in the real tar format, compressed with gzip if zipped is true.
 func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
@@ -26,10 +26,10 @@ func (a *archive) encode(to io.Writer, zipped bool, now time.Time) error {
 	for _, m := range a.members {
 		data, ok := hardware.BytesOf(m.content)
 		if !ok {
-			return fmt.Errorf("%s: the bytes of this file are %w", m.path, errNotModelled)
+			return fmt.Errorf("%s: the bytes of this file are %w", m.path, errNotModeled)
 		}
 		header := &ustar.Header{Name: m.path, Size: int64(len(data)), Mode: 0o644, ModTime: now}
-		if m.runs {
+		if m.executable {
 			header.Mode = 0o755
 		}
 		if err := w.WriteHeader(header); err != nil {
@@ -63,11 +63,11 @@ func decodeArchive(data []byte) (*archive, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		m := member{path: path.Clean("/" + header.Name)[1:], runs: header.Mode&0o100 != 0}
+		m := archiveMember{path: path.Clean("/" + header.Name)[1:], executable: header.Mode&0o100 != 0}
 		size += header.Size
 		switch {
-		case header.Size > largestArchive || size > largestArchive:
-			return nil, fmt.Errorf("archives of more than %d MiB are %w", largestArchive>>20, errNotModelled)
+		case header.Size > maxArchiveSize || size > maxArchiveSize:
+			return nil, fmt.Errorf("archives of more than %d MiB are %w", maxArchiveSize>>20, errNotModeled)
 		case header.Typeflag == ustar.TypeReg:
 			content, err := io.ReadAll(r)
 			m.content = hardware.Bytes(content)
@@ -75,7 +75,7 @@ func decodeArchive(data []byte) (*archive, error) {
 				return nil, err
 			}
 		case header.Typeflag != ustar.TypeDir:
-			return nil, fmt.Errorf("%s: links and devices are %w", header.Name, errNotModelled)
+			return nil, fmt.Errorf("%s: links and devices are %w", header.Name, errNotModeled)
 		}
 		a.members = append(a.members, m)
 	}

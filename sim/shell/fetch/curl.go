@@ -15,20 +15,20 @@ import (
 )
 
 // curlRun holds the options and exit status of one curl invocation.
-type curling struct {
+type curlRun struct {
 	*call
 	follow, silent, fail, showErrors, insecure, verbose *bool
 	head, include                                       *bool
-	named                                               *int
-	output, format, authority, cert, method             *string
-	connect, within                                     *string // timeouts in seconds
+	remoteNames                                         *int
+	output, writeOut, caCert, cert, method              *string
+	connectTimeout, maxTime                             *string // timeouts in seconds
 	headers                                             *[]string
 	status                                              int
 }
 
 func curl(c *call) int {
 	f := pflag.NewFlagSet("curl", pflag.ContinueOnError)
-	x := &curling{call: c}
+	x := &curlRun{call: c}
 	x.follow = f.BoolP("location", "L", false, "")
 	x.silent = f.BoolP("silent", "s", false, "")
 	x.fail = f.BoolP("fail", "f", false, "")
@@ -36,10 +36,10 @@ func curl(c *call) int {
 	x.verbose = f.BoolP("verbose", "v", false, "")
 	x.head = f.BoolP("head", "I", false, "")
 	x.include = f.BoolP("include", "i", false, "")
-	x.named, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
-	x.format, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "GET", "")
-	x.authority, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
-	x.connect, x.within = f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
+	x.remoteNames, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
+	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "GET", "")
+	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
+	x.connectTimeout, x.maxTime = f.String("connect-timeout", "0", ""), f.StringP("max-time", "m", "0", "")
 	x.headers = f.StringArrayP("header", "H", nil, "")
 	f.String("key", "", "") // ignored: the certificate alone identifies the client
 	for _, name := range []string{"http1.1", "http2", "compressed"} {
@@ -62,24 +62,24 @@ func curl(c *call) int {
 	for i, address := range f.Args() {
 		u, err := parseURL(address)
 		if err != nil {
-			x.say(3, "URL rejected: Malformed input to a URL function")
+			x.reportError(3, "URL rejected: Malformed input to a URL function")
 			continue
 		}
 		to := *x.output
-		if i < *x.named {
+		if i < *x.remoteNames {
 			to = path.Base(u.Path)
 		}
-		if at, inside := isInside(c, u); inside {
-			x.ask(u, at, to)
+		if at, inside := resolveInternal(c, u); inside {
+			x.getInternal(u, at, to)
 		} else {
-			x.fetch(address, to)
+			x.getExternal(address, to)
 		}
 	}
 	return x.status
 }
 
 // reportError prints a curl error message for a URL and sets the exit status to code.
-func (x *curling) say(code int, format string, args ...any) {
+func (x *curlRun) reportError(code int, format string, args ...any) {
 	x.status = code
 	if !*x.silent || *x.showErrors {
 		x.Failf(0, "curl: (%d) %s", code, fmt.Sprintf(format, args...))
@@ -87,23 +87,23 @@ func (x *curling) say(code int, format string, args ...any) {
 }
 
 // getInternal requests a URL from a server in the simulated cluster.
-func (x *curling) ask(u *url.URL, address, to string) {
-	a := asking{call: x.call, url: u, address: address, insecure: *x.insecure, cert: *x.cert, agent: "curl/8.5.0"}
-	var wrong error
-	a.connect, wrong = time.ParseDuration(*x.connect + "s")
-	if wrong == nil {
-		a.within, wrong = time.ParseDuration(*x.within + "s")
+func (x *curlRun) getInternal(u *url.URL, address, to string) {
+	a := httpRequest{call: x.call, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
+	var parseErr error
+	a.connectTimeout, parseErr = time.ParseDuration(*x.connectTimeout + "s")
+	if parseErr == nil {
+		a.timeout, parseErr = time.ParseDuration(*x.maxTime + "s")
 	}
-	if wrong != nil {
+	if parseErr != nil {
 		x.status = x.Failf(2, "curl: option -m: expected a proper numerical parameter")
 		return
 	}
-	if *x.authority != "" {
-		if _, err := x.Env.Machine.Disk().ReadFile(x.Env.Path(*x.authority)); err != nil {
-			x.say(77, "error setting certificate file: %s", *x.authority)
+	if *x.caCert != "" {
+		if _, err := x.Env.Machine.Disk().ReadFile(x.Env.Path(*x.caCert)); err != nil {
+			x.reportError(77, "error setting certificate file: %s", *x.caCert)
 			return
 		}
-		a.trusted = true
+		a.hasCACert = true
 	}
 	for _, header := range *x.headers {
 		if name, value, _ := strings.Cut(header, ":"); strings.EqualFold(name, "Authorization") {
@@ -112,17 +112,17 @@ func (x *curling) ask(u *url.URL, address, to string) {
 	}
 	host, port := u.Hostname(), a.port()
 	began := x.Proc.Now()
-	r, err := a.ask()
+	r, err := a.do()
 	took := x.Proc.Now().Sub(began)
 	if *x.verbose && err == nil {
 		x.Failf(0, "* Connected to %s (%s) port %d\n> GET %s HTTP/1.1\n> Host: %s\n> User-Agent: %s\n> Accept: */*\n> \n"+
-			"< %s", host, host, port, max(u.RequestURI(), "/"), u.Host, a.agent,
+			"< %s", host, host, port, max(u.RequestURI(), "/"), u.Host, a.userAgent,
 			strings.ReplaceAll(strings.TrimSuffix(r.header(x.Env.Machine.Clock().Now()), "\r\n"), "\r\n", "\n< "))
 	}
 	if err != nil {
-		x.explain(err, host, port, took, a.within > 0 && took >= a.within)
-		a.explainSilence(err)
-		x.report(reply{}, u, took)
+		x.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
+		a.explainTimeout(err)
+		x.printWriteOut(httpResponse{}, u, took)
 		return
 	}
 	body := r.body
@@ -133,69 +133,69 @@ func (x *curling) ask(u *url.URL, address, to string) {
 		body = r.header(x.Env.Machine.Clock().Now()) + body
 	}
 	if *x.fail && r.status >= 400 {
-		x.say(22, "The requested URL returned error: %d", r.status)
+		x.reportError(22, "The requested URL returned error: %d", r.status)
 		body = ""
 	}
-	r.note(x.call)
-	x.deliver(hardware.Bytes(body), to, took)
-	x.report(r, u, took)
+	r.warnUnknownImage(x.call)
+	x.writeBody(hardware.Bytes(body), to, took)
+	x.printWriteOut(r, u, took)
 }
 
 // reportRequestError translates a failed request into curl's error message and exit status.
-func (x *curling) explain(err error, host string, port int, took time.Duration, late bool) {
+func (x *curlRun) reportRequestError(err error, host string, port int, took time.Duration, late bool) {
 	failed := fmt.Sprintf("Failed to connect to %s port %d after %d ms: ", host, port, took.Milliseconds())
 	switch {
 	case late:
-		x.say(28, "Connection timed out after %d milliseconds", took.Milliseconds())
-	case errors.Is(err, hardware.ErrDialTimeout) && *x.connect != "0":
-		x.say(28, "%sTimeout was reached", failed)
+		x.reportError(28, "Connection timed out after %d milliseconds", took.Milliseconds())
+	case errors.Is(err, hardware.ErrDialTimeout) && *x.connectTimeout != "0":
+		x.reportError(28, "%sTimeout was reached", failed)
 	case errors.Is(err, hardware.ErrDialTimeout):
-		x.say(28, "%sCouldn't connect to server", failed)
+		x.reportError(28, "%sCouldn't connect to server", failed)
 	case errors.Is(err, hardware.ErrRefused), errors.Is(err, hardware.ErrUnreachable):
-		x.say(7, "%sCouldn't connect to server", failed)
-	case errors.Is(err, errVersion):
-		x.say(35, "OpenSSL/3.0.13: error:0A00010B:SSL routines::wrong version number")
-	case errors.Is(err, errVerify):
-		x.say(60, "SSL certificate problem: %v\nMore details here: https://curl.se/docs/sslcerts.html\n\ncurl failed to "+
+		x.reportError(7, "%sCouldn't connect to server", failed)
+	case errors.Is(err, errNotTLS):
+		x.reportError(35, "OpenSSL/3.0.13: error:0A00010B:SSL routines::wrong version number")
+	case errors.Is(err, errUnknownCA):
+		x.reportError(60, "SSL certificate problem: %v\nMore details here: https://curl.se/docs/sslcerts.html\n\ncurl failed to "+
 			"verify the legitimacy of the server and therefore could not\nestablish a secure connection to it. To learn more "+
 			"about this situation and\nhow to fix it, please visit the web page mentioned above.", err)
 	case errors.Is(err, hardware.ErrReset):
-		x.say(56, "Recv failure: Connection reset by peer")
+		x.reportError(56, "Recv failure: Connection reset by peer")
 	case errors.Is(err, hardware.ErrClosed), errors.Is(err, hardware.ErrConnectionLost), errors.Is(err, sim.ErrTimeout):
-		x.say(52, "Empty reply from server")
+		x.reportError(52, "Empty reply from server")
 	default:
-		x.say(58, "%v", err)
+		x.reportError(58, "%v", err)
 	}
 }
 
 // printWriteOut prints the -w format with its variables expanded.
-func (x *curling) report(r reply, u *url.URL, took time.Duration) {
-	if *x.format == "" {
+func (x *curlRun) printWriteOut(r httpResponse, u *url.URL, took time.Duration) {
+	if *x.writeOut == "" {
 		return
 	}
 	seconds := fmt.Sprintf("%.6f", took.Seconds())
 	x.Printf("%s", strings.NewReplacer(`\n`, "\n", `\t`, "\t", "%{http_code}", fmt.Sprintf("%03d", r.status),
 		"%{response_code}", fmt.Sprintf("%03d", r.status), "%{time_total}", seconds, "%{time_connect}", seconds,
 		"%{time_starttransfer}", seconds, "%{size_download}", fmt.Sprint(len(r.body)), "%{url_effective}", u.String(),
-		"%{remote_ip}", u.Hostname(), "%{content_type}", r.kind, "%{exitcode}", fmt.Sprint(x.status)).Replace(*x.format))
+		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.status)).Replace(*x.writeOut))
 }
 
 // getExternal downloads a URL from the simulated internet.
-func (x *curling) fetch(address, to string) {
-	a, took, err := get(x.call, address, *x.follow)
+func (x *curlRun) getExternal(address, to string) {
+	a, took, err := download(x.call, address, *x.follow)
 	switch {
 	case err != nil:
-		x.say(6, "Could not resolve host: %v", err)
+		x.reportError(6, "Could not resolve host: %v", err)
 	case *x.fail && a.status >= 400:
-		x.say(22, "The requested URL returned error: %d", a.status)
+		x.reportError(22, "The requested URL returned error: %d", a.status)
 	default:
-		x.deliver(a.content, to, took)
-		x.report(reply{status: a.status}, &url.URL{Path: address}, took)
+		x.writeBody(a.content, to, took)
+		x.printWriteOut(httpResponse{status: a.status}, &url.URL{Path: address}, took)
 	}
 }
 
 // writeBody writes a response body to a file or to standard output.
-func (x *curling) deliver(content hardware.Content, to string, took time.Duration) {
+func (x *curlRun) writeBody(content hardware.Content, to string, took time.Duration) {
 	if to == "" || to == "-" {
 		text, ok := content.(hardware.Bytes)
 		if !ok {
@@ -207,20 +207,20 @@ func (x *curling) deliver(content hardware.Content, to string, took time.Duratio
 		return
 	}
 	if !*x.silent {
-		x.Failf(0, "%s", meter(content.Size(), took))
+		x.Failf(0, "%s", progressMeter(content.Size(), took))
 	}
 	switch full := x.Env.Path(to); {
 	case full == "/dev/null":
-	case x.Env.Busy(full):
+	case x.Env.IsTextBusy(full):
 		x.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)
-		x.say(23, "Failure writing output to destination")
+		x.reportError(23, "Failure writing output to destination")
 	case !x.Env.IsDir(path.Dir(full)) || x.Env.Machine.Disk().Write(full, content) != nil:
-		x.say(23, "Failure writing output to destination")
+		x.reportError(23, "Failure writing output to destination")
 	}
 }
 
 // progressMeter returns the final state of curl's progress meter.
-func meter(size int64, took time.Duration) string {
+func progressMeter(size int64, took time.Duration) string {
 	short := func(n int64) string {
 		if n < 100_000 {
 			return fmt.Sprintf("%5d", n)

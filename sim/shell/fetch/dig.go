@@ -20,7 +20,7 @@ import (
 const recordTTL = 30 * time.Second
 
 // findWithRetries is like find, but uses a new socket for each attempt and prints each failure.
-func (r *resolver) findPatiently(name string, attempts int) (found record, ok bool) {
+func (r *resolver) findWithRetries(name string, attempts int) (found dnsAnswer, ok bool) {
 	r.attempts = 1
 	for range attempts {
 		found, err := r.find(name)
@@ -73,9 +73,9 @@ func nslookup(c *call) int {
 	}
 	name, separator := words[0], "#"
 	if _, err := netip.ParseAddr(name); err == nil {
-		name = reverse(name) + "."
+		name = reverseName(name) + "."
 	}
-	var found record
+	var found dnsAnswer
 	var err error
 	r.timeout = 5 * time.Second
 	if c.Env.BusyBox {
@@ -90,7 +90,7 @@ func nslookup(c *call) int {
 			c.Printf(";; connection timed out; no servers could be reached\n\n")
 			return 1
 		}
-	} else if answer, ok := r.findPatiently(name, 3); ok {
+	} else if answer, ok := r.findWithRetries(name, 3); ok {
 		found = answer
 	} else {
 		return 1
@@ -100,7 +100,7 @@ func nslookup(c *call) int {
 }
 
 // printRecord writes an answer as nslookup does, and returns its exit status.
-func printRecord(c *call, asked string, found record) int {
+func printRecord(c *call, asked string, found dnsAnswer) int {
 	switch {
 	case found.name == "":
 		c.Printf("** server can't find %s: NXDOMAIN\n\n", asked)
@@ -118,7 +118,7 @@ func printRecord(c *call, asked string, found record) int {
 }
 
 // digRun holds the options of one dig invocation.
-type digging struct {
+type digRun struct {
 	*resolver
 	name                  string
 	tries                 int
@@ -126,7 +126,7 @@ type digging struct {
 }
 
 // parse parses dig's arguments. It returns the first unknown argument, or "" if all are valid.
-func (d *digging) parse(args []string) string {
+func (d *digRun) parse(args []string) string {
 	search, seconds := d.search, 0
 	d.search = nil
 	for _, word := range args {
@@ -168,7 +168,7 @@ func (d *digging) parse(args []string) string {
 
 func dig(c *call) int {
 	const noReply = 9
-	d := &digging{resolver: newResolver(c), tries: 3}
+	d := &digRun{resolver: newResolver(c), tries: 3}
 	d.tcp = false
 	if wrong := d.parse(c.Args[1:]); wrong != "" {
 		return c.Failf(1, "dig: %s is not valid (or not modelled by ksim)", wrong)
@@ -177,12 +177,12 @@ func dig(c *call) int {
 	}
 	kind, aliasKind := "A", "CNAME"
 	if d.reverse {
-		d.name = reverse(d.name) + "."
+		d.name = reverseName(d.name) + "."
 		kind = "PTR"
 		aliasKind = "PTR"
 	}
 	began := c.Proc.Now()
-	found, ok := d.findPatiently(d.name, d.tries)
+	found, ok := d.findWithRetries(d.name, d.tries)
 	if !ok {
 		return noReply
 	}

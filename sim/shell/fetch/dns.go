@@ -31,12 +31,12 @@ var (
 )
 
 const (
-	usualDNS = "10.96.0.10" // the address at which pods expect the cluster DNS
-	siteDNS  = "10.0.0.1"   // the name server in machines' resolv.conf; it resolves machine names and never fails
+	defaultClusterDNS = "10.96.0.10" // the address at which pods expect the cluster DNS
+	siteDNS           = "10.0.0.1"   // the name server in machines' resolv.conf; it resolves machine names and never fails
 )
 
 // isClusterDNS reports whether a name server address is assumed to belong to the cluster.
-func inCluster(server string) bool {
+func isClusterDNS(server string) bool {
 	ip, _ := netip.ParseAddr(server) // an invalid address is not private
 	return ip.IsPrivate() && server != siteDNS
 }
@@ -45,16 +45,16 @@ func inCluster(server string) bool {
 type resolver struct {
 	*call
 	servers, search []string
-	dots, attempts  int
+	ndots, attempts int
 	timeout         time.Duration // timeout of a single attempt
 	tcp             bool
 	musl            bool
-	aliases         int // number of CNAMEs followed so far
+	cnamesFollowed  int // number of CNAMEs followed so far
 }
 
 func newResolver(c *call) *resolver {
-	r := &resolver{call: c, dots: 1, attempts: 2, timeout: 5 * time.Second}
-	for line := range strings.Lines(r.file("/etc/resolv.conf")) {
+	r := &resolver{call: c, ndots: 1, attempts: 2, timeout: 5 * time.Second}
+	for line := range strings.Lines(r.readConfigFile("/etc/resolv.conf")) {
 		switch words := strings.Fields(line); {
 		case len(words) < 2:
 		case words[0] == "nameserver":
@@ -68,14 +68,14 @@ func newResolver(c *call) *resolver {
 	if r.servers == nil {
 		r.servers = []string{siteDNS}
 	}
-	r.musl = strings.Contains(r.file("/etc/os-release"), "ID=alpine")
+	r.musl = strings.Contains(r.readConfigFile("/etc/os-release"), "ID=alpine")
 	if r.musl { // musl splits the timeout among all attempts
 		r.timeout, r.tcp = r.timeout/time.Duration(r.attempts), false
 	}
 	return r
 }
 
-func (r *resolver) file(name string) string {
+func (r *resolver) readConfigFile(name string) string {
 	text, _ := r.Env.Machine.Disk().ReadFile(r.Env.Path(name)) // treat a missing file as empty
 	return string(text)
 }
@@ -85,7 +85,7 @@ func (r *resolver) setOptions(options []string) {
 		name, value, _ := strings.Cut(option, ":")
 		switch n, _ := strconv.Atoi(value); name { // a non-numeric value yields 0
 		case "ndots":
-			r.dots = n
+			r.ndots = n
 		case "timeout":
 			r.timeout = time.Duration(min(max(n, 1), 30)) * time.Second
 		case "attempts":
@@ -108,7 +108,7 @@ func Resolve(c *call, name string) (string, error) {
 		return name, nil
 	}
 	r := newResolver(c)
-	for line := range strings.Lines(r.file("/etc/hosts")) {
+	for line := range strings.Lines(r.readConfigFile("/etc/hosts")) {
 		if words := strings.Fields(line); len(words) > 1 && words[0][0] != '#' && slices.Contains(words[1:], name) {
 			return words[0], nil
 		}
@@ -137,7 +137,7 @@ func (r *resolver) candidates(name string) (list []string) {
 	for _, domain := range r.search {
 		list = append(list, name+"."+domain)
 	}
-	if strings.Count(name, ".") >= r.dots {
+	if strings.Count(name, ".") >= r.ndots {
 		return slices.Insert(list, 0, name)
 	}
 	return append(list, name)
@@ -145,7 +145,7 @@ func (r *resolver) candidates(name string) (list []string) {
 
 // dnsAnswer is the result of a query for a fully qualified name. If it has neither addresses nor an alias, the name
 // does not exist.
-type record struct {
+type dnsAnswer struct {
 	name      string
 	alias     string // the target of a CNAME or PTR record
 	addresses []string
@@ -153,24 +153,24 @@ type record struct {
 }
 
 // find queries the candidates for name until one exists. It returns the same errors as query.
-func (r *resolver) find(name string) (record, error) {
+func (r *resolver) find(name string) (dnsAnswer, error) {
 	for _, full := range r.candidates(name) {
-		server, err := r.ask()
+		server, err := r.query()
 		if err != nil {
-			return record{}, err
+			return dnsAnswer{}, err
 		}
 		if found := r.lookUp(server, strings.ToLower(full)); found.addresses != nil || found.alias != "" {
 			return found, nil
 		}
 	}
-	return record{}, nil
+	return dnsAnswer{}, nil
 }
 
 // query sends one DNS query, with retries, and returns the server that responded. It fails with hardware.ErrRefused,
 // hardware.ErrDialTimeout or hardware.ErrUnreachable.
-func (r *resolver) ask() (server string, err error) {
-	r.External("resolver", func(p *hardware.Process, proc *sim.Proc) int {
-		sockets := make([]hardware.Datagrams, len(r.servers))
+func (r *resolver) query() (server string, err error) {
+	r.RunAsProcess("resolver", func(p *hardware.Process, proc *sim.Proc) int {
+		sockets := make([]hardware.UDPSocket, len(r.servers))
 		for i := range r.attempts * len(r.servers) {
 			server = r.servers[i%len(r.servers)]
 			socket := &sockets[i%len(r.servers)]
@@ -185,20 +185,20 @@ func (r *resolver) ask() (server string, err error) {
 }
 
 // send makes a single query attempt.
-func (r *resolver) send(proc *sim.Proc, socket *hardware.Datagrams, server string) error {
+func (r *resolver) send(proc *sim.Proc, socket *hardware.UDPSocket, server string) error {
 	p := socket.Process
 	switch {
-	case !r.simulated(server): // such a server always responds, unless a NetworkPolicy blocks the query
+	case !r.isSimulated(server): // such a server always responds, unless a NetworkPolicy blocks the query
 		if !r.tcp {
 			p.Protocol = "UDP"
 		}
-		if passes, _ := p.Passes(hardware.Flow{Destination: server, Port: 53}); !passes {
+		if passes, _ := p.FlowAllowed(hardware.Flow{Destination: server, Port: 53}); !passes {
 			proc.Sleep(r.timeout)
 			return hardware.ErrDialTimeout
 		}
 		return nil
 	case !r.tcp:
-		return socket.Ask(proc, r.timeout)
+		return socket.RoundTrip(proc, r.timeout)
 	}
 	connected := sim.NewFuture[*hardware.Conn]()
 	p.Dial(socket.Address, r.timeout, connected.Resolve)
@@ -210,9 +210,9 @@ func (r *resolver) send(proc *sim.Proc, socket *hardware.Datagrams, server strin
 }
 
 // isSimulated reports whether queries to server go through the simulated network.
-func (r *resolver) simulated(server string) bool {
-	if server != usualDNS {
-		return inCluster(server)
+func (r *resolver) isSimulated(server string) bool {
+	if server != defaultClusterDNS {
+		return isClusterDNS(server)
 	}
 	world := admin.Of(r.Env).World()
 	return slices.ContainsFunc(slices.Concat(world.Objects(api.Services), world.Objects(api.Deployments)),
@@ -224,15 +224,15 @@ func (r *resolver) simulated(server string) bool {
 
 // lookUp returns a server's answer for a fully qualified name. Only the cluster's DNS servers resolve the cluster
 // domain.
-func (r *resolver) lookUp(server, full string) record {
-	found, cluster := record{name: full}, admin.Of(r.Env)
+func (r *resolver) lookUp(server, full string) dnsAnswer {
+	found, cluster := dnsAnswer{name: full}, admin.Of(r.Env)
 	if m := cluster.Machine(full); m != nil && m.Name == full {
 		found.addresses = []string{m.IP()}
 	}
 	if site := r.Env.Machine.Datacenter().Resolve(full); len(site.Addresses) > 0 {
 		found.addresses, found.ttl = site.Addresses, site.TTL
 	}
-	if !inCluster(server) {
+	if !isClusterDNS(server) {
 		return found
 	}
 	if pod, ok := strings.CutSuffix(full, ".pod.cluster.local"); ok {
@@ -248,15 +248,15 @@ func (r *resolver) lookUp(server, full string) record {
 		}
 		name := s.Name + "." + s.Namespace + ".svc.cluster.local"
 		switch host, below := strings.CutSuffix(full, "."+name); {
-		case full == reverse(s.Spec.ClusterIP):
+		case full == reverseName(s.Spec.ClusterIP):
 			found.alias = name
 		case below:
 			found.addresses = r.endpoints(s, host)
 		case full != name:
 		case s.Spec.Type == corev1.ServiceTypeExternalName:
 			found.alias = strings.TrimSuffix(s.Spec.ExternalName, ".")
-			r.aliases++
-			if r.aliases < 8 { // limit the depth, because CNAMEs may form a loop
+			r.cnamesFollowed++
+			if r.cnamesFollowed < 8 { // limit the depth, because CNAMEs may form a loop
 				found.addresses = r.lookUp(server, found.alias).addresses
 			}
 		case s.Spec.ClusterIP == corev1.ClusterIPNone:
@@ -269,7 +269,7 @@ func (r *resolver) lookUp(server, full string) record {
 }
 
 // reverseName returns the in-addr.arpa name for a reverse lookup of ip.
-func reverse(ip string) string {
+func reverseName(ip string) string {
 	parts := strings.Split(ip, ".")
 	slices.Reverse(parts)
 	return strings.Join(parts, ".") + ".in-addr.arpa"

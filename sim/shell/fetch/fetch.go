@@ -39,7 +39,7 @@ func Programs() []*program.Program {
 
 // downloadBandwidth is a machine's internet bandwidth in bytes per second. An estimate of about 300 Mbit/s; not
 // measured.
-const perSecond = 40_000_000
+const downloadBandwidth = 40_000_000
 
 // parseURL parses a URL. Like curl and wget, it assumes http if there is no scheme.
 func parseURL(address string) (*url.URL, error) {
@@ -51,23 +51,23 @@ func parseURL(address string) (*url.URL, error) {
 
 // download fetches a URL from the simulated internet, following redirects if follow is true, and sleeps for the
 // transfer time. It returns an error if the host is unknown.
-func get(c *call, address string, follow bool) (a answer, took time.Duration, err error) {
+func download(c *call, address string, follow bool) (a siteResponse, took time.Duration, err error) {
 	for range 10 {
 		parsed, err := parseURL(address)
 		if err != nil {
 			return a, 0, err
 		}
 		var known bool
-		a, known = published(parsed)
+		a, known = fetchPublished(parsed)
 		if !known {
 			return a, 0, errors.New(parsed.Hostname())
 		}
-		if a.to == "" || !follow {
+		if a.location == "" || !follow {
 			break
 		}
-		address = a.to
+		address = a.location
 	}
-	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/perSecond // the 200ms accounts for a few round trips
+	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/downloadBandwidth // the 200ms accounts for a few round trips
 	c.Proc.Sleep(took)
 	return a, took, nil
 }
@@ -84,7 +84,7 @@ func sha256sum(c *call) int {
 			c.Failf(0, "sha256sum: %s: No such file or directory", name)
 			return ""
 		}
-		if _, made := content.(*hardware.Rendered); made {
+		if _, made := content.(*hardware.LazyText); made {
 			text, _ := c.Env.Machine.Disk().ReadFile(c.Env.Path(name)) // cannot fail: the file was just read
 			content = hardware.Bytes(text)
 		}
@@ -101,12 +101,12 @@ func sha256sum(c *call) int {
 		}
 		return status
 	}
-	text, ok := c.Input(f.Args())
+	text, ok := c.ReadInputs(f.Args())
 	if !ok {
 		return 1
 	}
 	wrong := 0
-	for _, line := range program.Lines(text) {
+	for _, line := range program.SplitLines(text) {
 		want, name, _ := strings.Cut(line, "  ")
 		if found := sum(name); found == want {
 			c.Printf("%s: OK\n", name)

@@ -29,41 +29,41 @@ import (
 
 // synTimeout is how long Linux tries to connect before it gives up (tcp_syn_retries 6, and tcp_syn_linear_timeouts 4
 // since 6.5).
-const synTime = 131 * time.Second
+const synTimeout = 131 * time.Second
 
 // httpRequest is a request to a server in the simulated cluster.
-type asking struct {
+type httpRequest struct {
 	*call
-	url      *url.URL
-	address  string        // the resolved address of the URL's host
-	connect  time.Duration // timeout for connecting; 0 means synTimeout
-	within   time.Duration // timeout for the whole request; 0 means none
-	insecure bool          // skip verification of the server's certificate
-	trusted  bool          // a CA file was provided to verify the server
-	cert     string        // path of the client certificate, or "" for none
-	token    string        // the bearer token from the Authorization header
-	agent    string        // the User-Agent, such as curl/8.5.0
+	url            *url.URL
+	address        string        // the resolved address of the URL's host
+	connectTimeout time.Duration // timeout for connecting; 0 means synTimeout
+	timeout        time.Duration // timeout for the whole request; 0 means none
+	insecure       bool          // skip verification of the server's certificate
+	hasCACert      bool          // a CA file was provided to verify the server
+	cert           string        // path of the client certificate, or "" for none
+	token          string        // the bearer token from the Authorization header
+	userAgent      string        // the User-Agent, such as curl/8.5.0
 }
 
 // httpResponse is a response from a server in the simulated cluster.
-type reply struct {
-	status  int
-	body    string
-	kind    string // the Content-Type header
-	server  string
-	unknown string // set to the container image if ksim has no model of its responses
+type httpResponse struct {
+	status       int
+	body         string
+	contentType  string // the Content-Type header
+	server       string
+	unknownImage string // set to the container image if ksim has no model of its responses
 }
 
 // errUnknownCA is returned when the client does not trust the CA that signed the server's certificate.
-var errVerify = errors.New("unable to get local issuer certificate")
+var errUnknownCA = errors.New("unable to get local issuer certificate")
 
 // errNotTLS is returned when the client uses TLS but the server does not.
-var errVersion = errors.New("wrong version number")
+var errNotTLS = errors.New("wrong version number")
 
 // resolveInternal returns the address to connect to if a URL refers to the simulated cluster: by IP address, by machine
 // name or, from a container, by a cluster DNS name.
-func isInside(c *call, u *url.URL) (address string, inside bool) {
-	c.Env.Budget.Ask(c.Proc)
+func resolveInternal(c *call, u *url.URL) (address string, inside bool) {
+	c.Env.Budget.ThrottleRequest(c.Proc)
 	name := u.Hostname()
 	if c.Env.HostPath != nil {
 		address, err := Resolve(c, name)
@@ -75,13 +75,13 @@ func isInside(c *call, u *url.URL) (address string, inside bool) {
 }
 
 // displayURL returns the URL as curl and wget print it.
-func (a *asking) shown() string {
+func (a *httpRequest) displayURL() string {
 	u := *a.url
 	u.Path = "/" + strings.TrimPrefix(u.Path, "/")
 	return u.String()
 }
 
-func (a *asking) port() int {
+func (a *httpRequest) port() int {
 	if n, err := strconv.Atoi(a.url.Port()); err == nil {
 		return n
 	}
@@ -90,37 +90,37 @@ func (a *asking) port() int {
 
 // isTLSPort reports whether servers on the port expect TLS. This holds for the control plane's ports and the
 // conventional HTTPS ports.
-func speaksTLS(port int) bool {
+func isTLSPort(port int) bool {
 	return slices.Contains([]int{443, 2379, 2380, 6443, 8443, 10250, 10257, 10259}, port)
 }
 
 // do sends the request from a process on the machine and waits for the response. It fails with a network error from
 // package hardware, sim.ErrTimeout, errUnknownCA, errNotTLS, or an error for a missing certificate file.
-func (a *asking) ask() (r reply, err error) {
-	request, write, err := a.request()
+func (a *httpRequest) do() (r httpResponse, err error) {
+	request, write, err := a.apiRequest()
 	if err != nil {
 		return r, err
 	}
-	connect := synTime
-	if a.connect > 0 {
-		connect = min(connect, a.connect)
+	connect := synTimeout
+	if a.connectTimeout > 0 {
+		connect = min(connect, a.connectTimeout)
 	}
 	var answer any
-	a.External(a.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
+	a.RunAsProcess(a.Args[0], func(p *hardware.Process, proc *sim.Proc) int {
 		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: connect})
-		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", a.address, a.port()), request, a.within)
+		answer, err = transport.Do(proc, fmt.Sprintf("%s:%d", a.address, a.port()), request, a.timeout)
 		transport.Close()
 		return 0
 	})
 	var refused *apierrors.StatusError
-	tls := speaksTLS(a.port())
+	tls := isTLSPort(a.port())
 	switch {
 	case err != nil && !errors.As(err, &refused):
 		return r, err
 	case a.url.Scheme == "https" && !tls:
-		return r, errVersion
-	case a.url.Scheme == "https" && !a.insecure && !a.trusted:
-		return r, errVerify
+		return r, errNotTLS
+	case a.url.Scheme == "https" && !a.insecure && !a.hasCACert:
+		return r, errUnknownCA
 	case a.url.Scheme == "http" && tls:
 		r.status, r.body = 400, "Client sent an HTTP request to an HTTPS server.\n"
 		return r, nil
@@ -128,7 +128,7 @@ func (a *asking) ask() (r reply, err error) {
 		status := refused.Status()
 		status.Kind, status.APIVersion = "Status", "v1"
 		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable
-		r.status, r.body, r.kind = int(status.Code), string(text), "application/json"
+		r.status, r.body, r.contentType = int(status.Code), string(text), "application/json"
 		return r, nil
 	}
 	switch found := answer.(type) {
@@ -136,13 +136,13 @@ func (a *asking) ask() (r reply, err error) {
 		if found.Status == 0 {
 			return r, hardware.ErrClosed
 		}
-		r.status, r.body, r.kind, r.server, r.unknown = found.Status, found.Body, found.Type, found.Server, found.Unknown
+		r.status, r.body, r.contentType, r.server, r.unknownImage = found.Status, found.Body, found.Type, found.Server, found.Unknown
 	case *api.Response:
-		r.status, r.body, r.kind = found.Status, write(found), "application/json"
+		r.status, r.body, r.contentType = found.Status, write(found), "application/json"
 		if request.Resource == nil && !strings.HasPrefix(r.body, "{") {
-			r.kind = "text/plain; charset=utf-8"
+			r.contentType = "text/plain; charset=utf-8"
 		}
-	case hardware.HTTPAnswer:
+	case hardware.HTTPResponse:
 		r.status, r.body = found.HTTPStatus()
 	default:
 		return r, hardware.ErrClosed
@@ -152,7 +152,7 @@ func (a *asking) ask() (r reply, err error) {
 
 // apiRequest converts the URL to an API GET request, which other simulated servers also accept. It also returns a
 // function that renders the response body.
-func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
+func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, error) {
 	path := a.url.EscapedPath()
 	if path == "" {
 		path = "/"
@@ -160,12 +160,12 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 	if a.url.RawQuery != "" {
 		path += "?" + a.url.RawQuery
 	}
-	r, write, err := kubectl.Get(a.call, path)
+	r, write, err := kubectl.NewGetRequest(a.call, path)
 	if err != nil {
 		return nil, nil, err
 	}
-	r.UserAgent, r.Machine, r.User = a.agent, a.Env.Machine.Name, "system:anonymous"
-	r.As = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
+	r.UserAgent, r.Machine, r.User = a.userAgent, a.Env.Machine.Name, "system:anonymous"
+	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
 	switch {
 	case a.cert != "":
 		file, err := a.Env.Machine.Disk().ReadFile(a.Env.Path(a.cert))
@@ -174,11 +174,11 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 				"system library::No such file or directory, (no key found, wrong pass phrase, or wrong file format?)", a.cert)
 		}
 		shown, _ := hardware.ParseCertificate(file) // an invalid certificate yields an empty subject
-		if r.User, r.As = shown.Subject, nil; shown.Subject == kubeletClient {
+		if r.User, r.Impersonate = shown.Subject, nil; shown.Subject == kubeletClientSubject {
 			r.User = "kubernetes-admin"
 		}
 	case a.token != "":
-		if r.As = accountOf(a.token); r.As == nil { // the server may know the token from --token-auth-file
+		if r.Impersonate = serviceAccountOf(a.token); r.Impersonate == nil { // the server may know the token from --token-auth-file
 			r.Token = a.token
 		}
 	}
@@ -187,11 +187,11 @@ func (a *asking) request() (*api.Request, func(*api.Response) string, error) {
 
 // kubeletClientSubject is the subject of the API server's client certificate for kubelets, which has administrator
 // rights (kubeadm's certlist.go).
-const kubeletClient = "kube-apiserver-kubelet-client"
+const kubeletClientSubject = "kube-apiserver-kubelet-client"
 
 // serviceAccountOf returns the identity of the ServiceAccount that a token was issued for, or nil for any other kind of
 // token.
-func accountOf(token string) *api.Impersonation {
+func serviceAccountOf(token string) *api.Impersonation {
 	var claims struct {
 		Subject string `json:"sub"`
 	}
@@ -205,20 +205,20 @@ func accountOf(token string) *api.Impersonation {
 }
 
 // header returns the status line and headers of the response, as curl -i prints them.
-func (r *reply) header(now time.Time) string {
-	lines := []string{fmt.Sprintf("HTTP/1.1 %d %s", r.status, reason(r.status))}
+func (r *httpResponse) header(now time.Time) string {
+	lines := []string{fmt.Sprintf("HTTP/1.1 %d %s", r.status, statusText(r.status))}
 	if r.server != "" {
 		lines = append(lines, "Server: "+r.server)
 	}
 	lines = append(lines, "Date: "+now.UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT"))
-	if r.kind != "" {
-		lines = append(lines, "Content-Type: "+r.kind)
+	if r.contentType != "" {
+		lines = append(lines, "Content-Type: "+r.contentType)
 	}
 	lines = append(lines, "Content-Length: "+strconv.Itoa(len(r.body)), "", "")
 	return strings.Join(lines, "\r\n")
 }
 
-func reason(status int) string {
+func statusText(status int) string {
 	return map[int]string{200: "OK", 201: "Created", 302: "Found", 400: "Bad Request", 401: "Unauthorized",
 		403: "Forbidden", 404: "Not Found", 500: "Internal Server Error",
 		503: "Service Unavailable", 504: "Gateway Timeout"}[status]
@@ -226,7 +226,7 @@ func reason(status int) string {
 
 // explainTimeout prints a note if the request timed out because it targeted a cluster IP from a machine that is not a
 // Node.
-func (a *asking) explainSilence(err error) {
+func (a *httpRequest) explainTimeout(err error) {
 	silent := errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, sim.ErrTimeout)
 	if !silent || admin.Of(a.Env).Containerd(a.Env.Machine.Name) != nil {
 		return
@@ -241,8 +241,8 @@ func (a *asking) explainSilence(err error) {
 }
 
 // warnUnknownImage prints a one-time note if the response is a placeholder for an image that ksim does not model.
-func (r *reply) note(c *call) {
-	if r.unknown != "" && admin.Of(c.Env).Registry().FirstWarning(r.unknown) {
-		c.Failf(0, "(ksim does not know what %s answers: it is an empty page here, with status 200)", r.unknown)
+func (r *httpResponse) warnUnknownImage(c *call) {
+	if r.unknownImage != "" && admin.Of(c.Env).Registry().FirstWarning(r.unknownImage) {
+		c.Failf(0, "(ksim does not know what %s answers: it is an empty page here, with status 200)", r.unknownImage)
 	}
 }

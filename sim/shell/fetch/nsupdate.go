@@ -16,21 +16,21 @@ import (
 // send. Leaves out: keys, prerequisites, other record types, and creating new names.
 
 // pendingUpdate holds the DNS changes that nsupdate has not sent yet.
-type updating struct {
+type pendingUpdate struct {
 	*call
 	name   string
-	record hardware.Record
+	record hardware.DNSRecord
 }
 
 func nsupdate(c *call) int {
 	if len(c.Args) > 2 || len(c.Args) == 2 && strings.HasPrefix(c.Args[1], "-") {
 		return c.Failf(1, "nsupdate: options are not modelled by ksim; usage: nsupdate [FILE]")
 	}
-	text, ok := c.Input(c.Args[1:])
+	text, ok := c.ReadInputs(c.Args[1:])
 	if !ok {
 		return 1
 	}
-	u := &updating{call: c}
+	u := &pendingUpdate{call: c}
 	for line := range strings.Lines(text) {
 		words := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "update "))
 		switch {
@@ -48,7 +48,7 @@ func nsupdate(c *call) int {
 }
 
 // update parses and stages "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
-func (u *updating) update(words []string) error {
+func (u *pendingUpdate) update(words []string) error {
 	usage := fmt.Errorf("ksim knows only: update add NAME TTL A ADDRESS, update delete NAME [A [ADDRESS]], send")
 	adds := words[0] == "add"
 	if len(words) < 2 || !adds && words[0] != "delete" && words[0] != "del" {
@@ -78,13 +78,13 @@ func (u *updating) update(words []string) error {
 	}
 	u.record.Addresses = slices.DeleteFunc(slices.Clone(u.record.Addresses), func(a string) bool { return a == rest[1] })
 	if adds { // all records of a name share the TTL of the most recently added one
-		u.record = hardware.Record{Addresses: append(u.record.Addresses, rest[1]), TTL: time.Duration(ttl) * time.Second}
+		u.record = hardware.DNSRecord{Addresses: append(u.record.Addresses, rest[1]), TTL: time.Duration(ttl) * time.Second}
 	}
 	return nil
 }
 
 // send applies the pending changes to the site DNS.
-func (u *updating) send() {
+func (u *pendingUpdate) send() {
 	if u.name == "" {
 		return
 	}

@@ -20,10 +20,10 @@ import (
 // other architectures, images, signatures.
 
 // siteResponse is an internet server's response to a GET.
-type answer struct {
-	status  int // the HTTP status, such as 200, 302 or 404
-	content hardware.Content
-	to      string // the redirect target, if any
+type siteResponse struct {
+	status   int // the HTTP status, such as 200, 302 or 404
+	content  hardware.Content
+	location string // the redirect target, if any
 }
 
 const (
@@ -40,27 +40,27 @@ const noSuchKey = "<?xml version='1.0' encoding='UTF-8'?><Error><Code>NoSuchKey<
 
 // fetchPublished returns the response of the internet server for a URL. It returns false if the host does not exist in
 // the simulation.
-func published(address *url.URL) (answer, bool) {
+func fetchPublished(address *url.URL) (siteResponse, bool) {
 	if manifest, known := internet.Manifest(address.String()); known {
-		return answer{200, hardware.Bytes(manifest), ""}, true
+		return siteResponse{200, hardware.Bytes(manifest), ""}, true
 	}
-	none := answer{404, hardware.Bytes(noSuchKey), ""}
+	none := siteResponse{404, hardware.Bytes(noSuchKey), ""}
 	path := address.Path
 	var found hardware.Content
 	switch address.Hostname() {
 	case "dl.k8s.io":
-		found = kubernetes(path)
+		found = kubernetesFile(path)
 		if found != nil {
 			if !strings.HasPrefix(path, "/release/") {
 				path = "/release" + path
 			}
 			to := "https://cdn.dl.k8s.io" + path
-			return answer{302, hardware.Bytes("<a href=\"" + to + "\">Found</a>.\n\n"), to}, true
+			return siteResponse{302, hardware.Bytes("<a href=\"" + to + "\">Found</a>.\n\n"), to}, true
 		}
 	case "cdn.dl.k8s.io":
-		found = kubernetes(path)
+		found = kubernetesFile(path)
 	case "pkgs.k8s.io":
-		none = answer{403, hardware.Bytes("Access Denied"), ""}
+		none = siteResponse{403, hardware.Bytes("Access Denied"), ""}
 		for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 			if r := packages.Repository(minor); r.Exists() && strings.HasSuffix(r.URL()+"/Release.key", ".io"+path) {
 				found = hardware.Bytes(packages.Key)
@@ -68,28 +68,28 @@ func published(address *url.URL) (answer, bool) {
 		}
 	case "storage.googleapis.com":
 		if release, ok := strings.CutPrefix(path, "/kubernetes-release"); ok {
-			found = kubernetes(release)
+			found = kubernetesFile(release)
 		} else {
-			found = etcd(path)
+			found = etcdArchive(path)
 		}
 	case "github.com":
 		none.content = hardware.Bytes("Not Found")
-		if etcd(path) != nil {
-			return answer{302, hardware.Bytes(nil), "https://release-assets.githubusercontent.com" + path}, true
+		if etcdArchive(path) != nil {
+			return siteResponse{302, hardware.Bytes(nil), "https://release-assets.githubusercontent.com" + path}, true
 		}
 	case "release-assets.githubusercontent.com":
-		found = etcd(path)
+		found = etcdArchive(path)
 	default:
 		return none, false
 	}
 	if found == nil {
 		return none, true
 	}
-	return answer{200, found, ""}, true
+	return siteResponse{200, found, ""}, true
 }
 
 // kubernetesFile returns the Kubernetes release file at a URL path, or nil if there is none.
-func kubernetes(path string) hardware.Content {
+func kubernetesFile(path string) hardware.Content {
 	if match := regexp.MustCompile(stablePath).FindStringSubmatch(path); match != nil {
 		release, err := api.ParseRelease(fmt.Sprintf("v1.%d", api.NewestMinor))
 		if match[2] != "" {
@@ -109,7 +109,7 @@ func kubernetes(path string) hardware.Content {
 			"client": {"kubectl"}}[match[2]]
 		a := &archive{}
 		for _, name := range names {
-			a.members = append(a.members, member{"kubernetes/" + match[2] + "/bin/" + name,
+			a.members = append(a.members, archiveMember{"kubernetes/" + match[2] + "/bin/" + name,
 				&packages.Binary{Name: name, Release: release}, true})
 		}
 		return a
@@ -130,7 +130,7 @@ func kubernetes(path string) hardware.Content {
 }
 
 // etcdArchive returns the etcd release archive at a URL path, or nil if there is none.
-func etcd(path string) hardware.Content {
+func etcdArchive(path string) hardware.Content {
 	match := regexp.MustCompile(etcdPath).FindStringSubmatch(path)
 	if match == nil || match[1] != match[2] || strings.Count(match[1], ".") != 2 ||
 		!slices.Contains(packages.EtcdMinors(), match[1][:strings.LastIndex(match[1], ".")]) {
@@ -142,9 +142,9 @@ func etcd(path string) hardware.Content {
 		names = append(names, "etcdutl")
 	}
 	for _, name := range names {
-		a.members = append(a.members, member{dir + name, &packages.Binary{Name: name, Etcd: match[1]}, true})
+		a.members = append(a.members, archiveMember{dir + name, &packages.Binary{Name: name, Etcd: match[1]}, true})
 	}
-	a.members = append(a.members, member{dir + "README.md", hardware.Bytes("# etcd\n"), false})
+	a.members = append(a.members, archiveMember{dir + "README.md", hardware.Bytes("# etcd\n"), false})
 	return a
 }
 

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-func TestReleasesAreWhereTheyArePublished(t *testing.T) {
+func TestReleaseURLsServeExpectedFiles(t *testing.T) {
 	for address, want := range map[string]string{
 		"https://dl.k8s.io/release/v1.36.0/bin/linux/amd64/kube-apiserver": "302 ",
 		"https://dl.k8s.io/v1.36.0/bin/linux/amd64/kubelet":                "302 ",
@@ -31,12 +31,12 @@ func TestReleasesAreWhereTheyArePublished(t *testing.T) {
 	} {
 		parsed, err := url.Parse(address)
 		require.NoError(t, err)
-		a, known := published(parsed)
-		assert.Equal(t, want, words(a, known), address)
+		a, known := fetchPublished(parsed)
+		assert.Equal(t, want, describeResponse(a, known), address)
 	}
 }
 
-func words(a answer, known bool) string {
+func describeResponse(a siteResponse, known bool) string {
 	status := map[int]string{200: "200 ", 302: "302 ", 404: "404 "}[a.status]
 	switch file := a.content.(type) {
 	case *packages.Binary:
@@ -47,7 +47,7 @@ func words(a answer, known bool) string {
 		if !known {
 			return "nobody"
 		}
-		if a.to != "" {
+		if a.location != "" {
 			return status
 		}
 		return status + string(file)

@@ -31,7 +31,7 @@ func wget(c *call) int {
 		return c.Failf(1, "wget: missing URL\nUsage: wget [OPTION]... [URL]...")
 	}
 	status := 0
-	tell := func(format string, args ...any) {
+	logf := func(format string, args ...any) {
 		if !*quiet {
 			c.Failf(0, format, args...)
 		}
@@ -45,24 +45,24 @@ func wget(c *call) int {
 		if err != nil {
 			return c.Failf(1, "wget: bad address '%s'", address)
 		}
-		if at, inside := isInside(c, u); inside {
-			w := wgetting{tell: tell, output: *output, dir: *dir, tries: *tries, spider: *spider}
-			w.asking = asking{call: c, url: u, address: at, within: time.Duration(*limit) * time.Second, insecure: *unchecked,
-				agent: "Wget/1.21.4"}
-			tell("--%s--  %s", now, w.shown())
+		if at, inside := resolveInternal(c, u); inside {
+			w := wgetRequest{logf: logf, output: *output, dir: *dir, tries: *tries, spider: *spider}
+			w.httpRequest = httpRequest{call: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: *unchecked,
+				userAgent: "Wget/1.21.4"}
+			logf("--%s--  %s", now, w.displayURL())
 			status = max(status, w.run())
 			continue
 		}
-		tell("--%s--  %s", now, address)
-		a, _, err := get(c, address, true)
+		logf("--%s--  %s", now, address)
+		a, _, err := download(c, address, true)
 		switch {
 		case err != nil:
-			tell("Resolving %v (%v)... failed: Name or service not known.\nwget: unable to resolve host address ‘%v’", err, err,
+			logf("Resolving %v (%v)... failed: Name or service not known.\nwget: unable to resolve host address ‘%v’", err, err,
 				err)
 			status = 4
 			continue
 		case a.status >= 400:
-			tell("HTTP request sent, awaiting response... %d Not Found\nERROR %[1]d: Not Found.", a.status)
+			logf("HTTP request sent, awaiting response... %d Not Found\nERROR %[1]d: Not Found.", a.status)
 			status = 8
 			continue
 		}
@@ -74,48 +74,48 @@ func wget(c *call) int {
 			to = fmt.Sprintf("%s.%d", name, n)
 		}
 		size := a.content.Size()
-		tell("HTTP request sent, awaiting response... 200 OK\nLength: %d\nSaving to: ‘%s’\n", size, to)
-		if c.Env.Busy(c.Env.Path(to)) {
+		logf("HTTP request sent, awaiting response... 200 OK\nLength: %d\nSaving to: ‘%s’\n", size, to)
+		if c.Env.IsTextBusy(c.Env.Path(to)) {
 			return c.Failf(3, "%s: Text file busy", to)
 		}
 		if c.Env.Machine.Disk().Write(c.Env.Path(to), a.content) != nil {
 			return c.Failf(3, "%s: No space left on device", to)
 		}
-		tell("‘%s’ saved [%d/%[2]d]\n", to, size)
+		logf("‘%s’ saved [%d/%[2]d]\n", to, size)
 	}
 	return status
 }
 
 // wgetRequest is a wget request to a server in the simulated cluster.
-type wgetting struct {
-	asking
-	tell        func(format string, args ...any)
+type wgetRequest struct {
+	httpRequest
+	logf        func(format string, args ...any)
 	output, dir string
 	tries       int // the maximum number of attempts; 0 means unlimited
 	spider      bool
 }
 
 // run sends the request, retrying as wget does, and returns the exit status.
-func (w *wgetting) run() int {
+func (w *wgetRequest) run() int {
 	where := fmt.Sprintf("%s:%d", w.url.Hostname(), w.port())
 	for n := 1; ; n++ {
-		r, err := w.ask()
+		r, err := w.do()
 		failed := ""
 		switch {
 		case err == nil:
-			w.tell("Connecting to %s... connected.", where)
+			w.logf("Connecting to %s... connected.", where)
 			return w.save(r)
 		case errors.Is(err, hardware.ErrRefused):
-			w.tell("Connecting to %s... failed: Connection refused.", where)
+			w.logf("Connecting to %s... failed: Connection refused.", where)
 			return 4
 		case errors.Is(err, hardware.ErrUnreachable):
-			w.tell("Connecting to %s... failed: No route to host.", where)
+			w.logf("Connecting to %s... failed: No route to host.", where)
 			return 4
-		case errors.Is(err, errVerify):
-			w.tell("Connecting to %s... connected.", where)
+		case errors.Is(err, errUnknownCA):
+			w.logf("Connecting to %s... connected.", where)
 			return w.Failf(5, "ERROR: cannot verify %s's certificate, issued by ‘CN=kubernetes’:\n  Unable to locally verify "+
 				"the issuer's authority.\nTo connect to %[1]s insecurely, use `--no-check-certificate'.", w.url.Hostname())
-		case errors.Is(err, errVersion):
+		case errors.Is(err, errNotTLS):
 			return w.Failf(4, "OpenSSL: error:0A00010B:SSL routines::wrong version number\nUnable to establish SSL connection.")
 		case errors.Is(err, hardware.ErrDialTimeout), errors.Is(err, sim.ErrTimeout):
 			failed = "Connecting to " + where + "... failed: Connection timed out."
@@ -123,29 +123,29 @@ func (w *wgetting) run() int {
 			failed = "Connecting to " + where + "... connected.\nHTTP request sent, awaiting response... No data received."
 		}
 		if n == w.tries {
-			w.tell("%s\nGiving up.\n", failed)
-			w.explainSilence(err)
+			w.logf("%s\nGiving up.\n", failed)
+			w.explainTimeout(err)
 			return 4
 		}
-		w.tell("%s\nRetrying.\n", failed)
+		w.logf("%s\nRetrying.\n", failed)
 		w.Proc.Sleep(min(time.Duration(n), 10) * time.Second)
 	}
 }
 
-func (w *wgetting) save(r reply) int {
+func (w *wgetRequest) save(r httpResponse) int {
 	if r.status >= 400 {
-		w.tell("HTTP request sent, awaiting response... %d %s\n%s ERROR %[1]d: %[2]s.\n", r.status, reason(r.status),
+		w.logf("HTTP request sent, awaiting response... %d %s\n%s ERROR %[1]d: %[2]s.\n", r.status, statusText(r.status),
 			w.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05"))
 		return 8
 	}
 	kind := ""
-	if r.kind != "" {
-		kind = " [" + strings.Split(r.kind, ";")[0] + "]"
+	if r.contentType != "" {
+		kind = " [" + strings.Split(r.contentType, ";")[0] + "]"
 	}
-	w.tell("HTTP request sent, awaiting response... 200 OK\nLength: %d%s", len(r.body), kind)
-	r.note(w.call)
+	w.logf("HTTP request sent, awaiting response... 200 OK\nLength: %d%s", len(r.body), kind)
+	r.warnUnknownImage(w.call)
 	if w.spider {
-		w.tell("Remote file exists.\n")
+		w.logf("Remote file exists.\n")
 		return 0
 	}
 	to := w.output
@@ -160,16 +160,16 @@ func (w *wgetting) save(r reply) int {
 		}
 	}
 	if to == "-" {
-		w.tell("Saving to: ‘STDOUT’\n")
+		w.logf("Saving to: ‘STDOUT’\n")
 		w.Printf("%s", r.body)
-		w.tell("\n%s - written to stdout [%d/%[2]d]\n", w.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05"),
+		w.logf("\n%s - written to stdout [%d/%[2]d]\n", w.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05"),
 			len(r.body))
 		return 0
 	}
-	w.tell("Saving to: ‘%s’\n", to)
+	w.logf("Saving to: ‘%s’\n", to)
 	if w.Env.Machine.Disk().WriteFile(w.Env.Path(to), []byte(r.body)) != nil {
 		return w.Failf(3, "%s: No space left on device", to)
 	}
-	w.tell("‘%s’ saved [%d/%[2]d]\n", to, len(r.body))
+	w.logf("‘%s’ saved [%d/%[2]d]\n", to, len(r.body))
 	return 0
 }

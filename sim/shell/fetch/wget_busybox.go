@@ -31,24 +31,24 @@ func busyboxWget(c *call) int {
 	if err != nil {
 		return c.Failf(1, "wget: bad address '%s'", f.Arg(0))
 	}
-	at, inside := isInside(c, u)
+	at, inside := resolveInternal(c, u)
 	if !inside {
-		if _, _, err := get(c, f.Arg(0), true); err != nil {
+		if _, _, err := download(c, f.Arg(0), true); err != nil {
 			return c.Failf(1, "wget: bad address '%s'", u.Host)
 		}
 		return wget(c) // downloads from the internet reuse the GNU implementation
 	}
-	a := asking{call: c, url: u, address: at, within: time.Duration(*limit) * time.Second, insecure: true, agent: "Wget"}
-	tell := func(format string, args ...any) {
+	a := httpRequest{call: c, url: u, address: at, timeout: time.Duration(*limit) * time.Second, insecure: true, userAgent: "Wget"}
+	logf := func(format string, args ...any) {
 		if !*quiet {
 			c.Failf(0, format, args...)
 		}
 	}
-	tell("Connecting to %s (%s:%d)", u.Host, at, a.port())
+	logf("Connecting to %s (%s:%d)", u.Host, at, a.port())
 	if u.Scheme == "https" && !*unchecked {
-		tell("wget: note: TLS certificate validation not implemented")
+		logf("wget: note: TLS certificate validation not implemented")
 	}
-	r, err := a.ask()
+	r, err := a.do()
 	if err == nil && *headers {
 		head := strings.TrimSuffix(r.header(c.Env.Machine.Clock().Now()), "\r\n")
 		c.Failf(0, "  %s", strings.ReplaceAll(head, "\r\n", "\n  "))
@@ -65,18 +65,18 @@ func busyboxWget(c *call) int {
 	case err != nil:
 		return c.Failf(1, "wget: error getting response: Connection reset by peer")
 	case r.status >= 400:
-		return c.Failf(1, "wget: server returned error: HTTP/1.1 %d %s", r.status, reason(r.status))
+		return c.Failf(1, "wget: server returned error: HTTP/1.1 %d %s", r.status, statusText(r.status))
 	}
-	r.note(c)
+	r.warnUnknownImage(c)
 	if *spider {
-		tell("remote file exists")
+		logf("remote file exists")
 		return 0
 	}
-	return busyboxSave(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), tell)
+	return busyboxSave(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), logf)
 }
 
 // busyboxSave writes a response body to the file named with -O ("-" is standard output), or else to the new file to.
-func busyboxSave(c *call, text, named, to string, tell func(string, ...any)) int {
+func busyboxSave(c *call, text, named, to string, logf func(string, ...any)) int {
 	if path.Base(to) == "/" || path.Base(to) == "." {
 		to = path.Join(path.Dir(to), "index.html")
 	}
@@ -84,14 +84,14 @@ func busyboxSave(c *call, text, named, to string, tell func(string, ...any)) int
 	to = cmp.Or(named, to)
 	switch {
 	case to == "-":
-		tell("writing to stdout")
+		logf("writing to stdout")
 		c.Printf("%s", text)
 	case named == "" && disk.Exists(c.Env.Path(to)):
 		return c.Failf(1, "wget: can't open '%s': File exists", to)
 	case disk.WriteFile(c.Env.Path(to), []byte(text)) != nil:
 		return c.Failf(1, "wget: write error: No space left on device")
 	default:
-		tell("saving to '%s'\n'%[1]s' saved", to)
+		logf("saving to '%s'\n'%[1]s' saved", to)
 	}
 	return 0
 }

@@ -22,14 +22,14 @@ import (
 // port-forward, stats, create, run, and output formats other than tables, IDs and the JSON of inspect.
 
 // crictlRun is the state of one crictl invocation.
-type cri struct {
+type crictlRun struct {
 	*call
 	runtime *containerd.Runtime
 	flags   *pflag.FlagSet
 }
 
 func crictl(c *call) int {
-	k := &cri{call: c, runtime: admin.Of(c.Env).Containerd(c.Env.Machine.Name),
+	k := &crictlRun{call: c, runtime: admin.Of(c.Env).Containerd(c.Env.Machine.Name),
 		flags: pflag.NewFlagSet("crictl", pflag.ContinueOnError)}
 	args := c.Args[1:]
 	for len(args) > 1 && (args[0] == "-r" || args[0] == "--runtime-endpoint" || strings.HasPrefix(args[0], "--runtime-")) {
@@ -50,9 +50,9 @@ func crictl(c *call) int {
 			"\"unix:///run/containerd/containerd.sock\": %v", containerd.ErrUnavailable)
 	}
 	verb := args[0]
-	do := map[string]func(*cri) int{"ps": (*cri).ps, "pods": (*cri).pods, "logs": (*cri).logs,
-		"inspect": (*cri).inspect, "stop": (*cri).stop, "rm": (*cri).remove, "images": (*cri).images, "exec": (*cri).exec,
-		"version": (*cri).version, "info": (*cri).info, "rmp": (*cri).removePod, "stopp": (*cri).removePod}[verb]
+	do := map[string]func(*crictlRun) int{"ps": (*crictlRun).ps, "pods": (*crictlRun).pods, "logs": (*crictlRun).logs,
+		"inspect": (*crictlRun).inspect, "stop": (*crictlRun).stop, "rm": (*crictlRun).remove, "images": (*crictlRun).images, "exec": (*crictlRun).exec,
+		"version": (*crictlRun).version, "info": (*crictlRun).info, "rmp": (*crictlRun).removePod, "stopp": (*crictlRun).removePod}[verb]
 	if do == nil {
 		return c.Failf(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
 			"stopp, rmp, images, info, version", verb)
@@ -86,22 +86,22 @@ func crictl(c *call) int {
 	return do(k)
 }
 
-func (k *cri) is(name string) bool {
+func (k *crictlRun) boolFlag(name string) bool {
 	value, _ := k.flags.GetBool(name) // cannot fail: the flag is always defined
 	return value
 }
 
-func (k *cri) text(name string) string {
+func (k *crictlRun) stringFlag(name string) string {
 	value, _ := k.flags.GetString(name) // cannot fail: the flag is always defined
 	return value
 }
 
-func short(id string) string { return id[:min(13, len(id))] }
+func shortID(id string) string { return id[:min(13, len(id))] }
 
 // matches reports whether value matches the regular expression in the given flag. An invalid expression matches nothing
 // (matchesRegex in cri-tools cmd/crictl/util.go).
-func (k *cri) matches(flag, value string) bool {
-	found, err := regexp.MatchString(k.text(flag), value)
+func (k *crictlRun) matches(flag, value string) bool {
+	found, err := regexp.MatchString(k.stringFlag(flag), value)
 	return err == nil && found
 }
 
@@ -114,7 +114,7 @@ func imageID(name string) string {
 var stateNames = [...]string{containerd.Created: "Created", containerd.Running: "Running", containerd.Exited: "Exited"}
 
 // printTable prints a table as crictl does (cmd/crictl/display.go).
-func (k *cri) rows(rows [][]string) int {
+func (k *crictlRun) printTable(rows [][]string) int {
 	w := tabwriter.NewWriter(k.Stdout, 20, 1, 3, ' ', 0)
 	for _, row := range rows {
 		fmt.Fprintln(w, strings.Join(row, "\t"))
@@ -123,33 +123,33 @@ func (k *cri) rows(rows [][]string) int {
 	return 0
 }
 
-func (k *cri) ps() int {
+func (k *crictlRun) ps() int {
 	rows := [][]string{{"CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"}}
 	list := k.runtime.All()
 	slices.SortStableFunc(list, func(a, b *containerd.Container) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	for _, c := range list {
 		state := stateNames[c.State]
-		switch wanted := k.text("state"); {
-		case !k.is("all") && wanted == "" && c.State != containerd.Running,
+		switch wanted := k.stringFlag("state"); {
+		case !k.boolFlag("all") && wanted == "" && c.State != containerd.Running,
 			wanted != "" && !strings.EqualFold(wanted, state),
 			!k.matches("name", c.Name),
-			!strings.HasPrefix(c.SandboxID, k.text("pod")):
+			!strings.HasPrefix(c.SandboxID, k.stringFlag("pod")):
 			continue
 		}
-		if k.is("quiet") {
+		if k.boolFlag("quiet") {
 			k.Printf("%s\n", c.ID)
 			continue
 		}
-		rows = append(rows, []string{short(c.ID), short(imageID(c.Image)), k.since(c.CreatedAt), state, c.Name,
-			itoa(c.Attempt), short(c.SandboxID), c.Pod, c.Namespace})
+		rows = append(rows, []string{shortID(c.ID), shortID(imageID(c.Image)), k.formatAge(c.CreatedAt), state, c.Name,
+			itoa(c.Attempt), shortID(c.SandboxID), c.Pod, c.Namespace})
 	}
-	if k.is("quiet") {
+	if k.boolFlag("quiet") {
 		return 0
 	}
-	return k.rows(rows)
+	return k.printTable(rows)
 }
 
-func (k *cri) pods() int {
+func (k *crictlRun) pods() int {
 	rows := [][]string{{"POD ID", "CREATED", "STATE", "NAME", "NAMESPACE", "ATTEMPT", "RUNTIME"}}
 	list := k.runtime.Sandboxes()
 	slices.SortStableFunc(list, func(a, b *containerd.Sandbox) int { return b.CreatedAt.Compare(a.CreatedAt) })
@@ -160,23 +160,23 @@ func (k *cri) pods() int {
 		}
 		switch {
 		case !k.matches("name", s.Name), !k.matches("namespace", s.Namespace),
-			k.text("state") != "" && !strings.EqualFold(k.text("state"), state):
+			k.stringFlag("state") != "" && !strings.EqualFold(k.stringFlag("state"), state):
 			continue
 		}
-		if k.is("quiet") {
+		if k.boolFlag("quiet") {
 			k.Printf("%s\n", s.ID)
 			continue
 		}
-		rows = append(rows, []string{short(s.ID), k.since(s.CreatedAt), state, s.Name, s.Namespace, itoa(s.Attempt),
+		rows = append(rows, []string{shortID(s.ID), k.formatAge(s.CreatedAt), state, s.Name, s.Namespace, itoa(s.Attempt),
 			"(default)"})
 	}
-	if k.is("quiet") {
+	if k.boolFlag("quiet") {
 		return 0
 	}
-	return k.rows(rows)
+	return k.printTable(rows)
 }
 
-func (k *cri) images() int {
+func (k *crictlRun) images() int {
 	rows := [][]string{{"IMAGE", "TAG", "IMAGE ID"}}
 	var seen []string
 	for _, c := range k.runtime.All() {
@@ -188,15 +188,15 @@ func (k *cri) images() int {
 		if i := strings.LastIndex(name, ":"); i > strings.LastIndex(name, "/") {
 			name, tag = name[:i], name[i+1:]
 		}
-		rows = append(rows, []string{name, tag, short(imageID(c.Image))})
+		rows = append(rows, []string{name, tag, shortID(imageID(c.Image))})
 	}
 	slices.SortFunc(rows[1:], func(a, b []string) int { return strings.Compare(a[0]+a[1], b[0]+b[1]) })
-	return k.rows(rows)
+	return k.printTable(rows)
 }
 
 // forEachContainer calls do for each container named by an ID prefix in the arguments. what names the action in error
 // messages.
-func (k *cri) each(what string, do func(c *containerd.Container) error) int {
+func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Container) error) int {
 	if k.flags.NArg() == 0 {
 		return k.Failf(1, "FATA[0000] ID cannot be empty")
 	}
@@ -214,9 +214,9 @@ func (k *cri) each(what string, do func(c *containerd.Container) error) int {
 	return status
 }
 
-func (k *cri) stop() int {
+func (k *crictlRun) stop() int {
 	seconds, _ := k.flags.GetInt64("timeout") // cannot fail: the flag is always defined
-	return k.each("stopping", func(c *containerd.Container) error {
+	return k.forEachContainer("stopping", func(c *containerd.Container) error {
 		err := k.runtime.StopContainer(k.Proc, c, time.Duration(seconds)*time.Second)
 		if err == nil {
 			k.Printf("%s\n", c.ID)
@@ -225,8 +225,8 @@ func (k *cri) stop() int {
 	})
 }
 
-func (k *cri) remove() int {
-	return k.each("removing", func(c *containerd.Container) error {
+func (k *crictlRun) remove() int {
+	return k.forEachContainer("removing", func(c *containerd.Container) error {
 		if force, _ := k.flags.GetBool("force"); force && c.State == containerd.Running {
 			if err := k.runtime.StopContainer(k.Proc, c, 0); err != nil {
 				return err
@@ -243,11 +243,11 @@ func (k *cri) remove() int {
 	})
 }
 
-func (k *cri) logs() int {
+func (k *crictlRun) logs() int {
 	tail, _ := k.flags.GetInt("tail") // cannot fail: the flag is always defined
-	return k.each("getting logs of", func(c *containerd.Container) error {
+	return k.forEachContainer("getting logs of", func(c *containerd.Container) error {
 		print := func(after time.Time, tail int) {
-			lines := slices.Clone(c.Logged())
+			lines := slices.Clone(c.LogLines())
 			lines = slices.DeleteFunc(lines, func(l containerd.LogLine) bool { return !l.At.After(after) })
 			if tail >= 0 {
 				lines = lines[max(len(lines)-tail, 0):]
@@ -257,7 +257,7 @@ func (k *cri) logs() int {
 			}
 		}
 		print(time.Time{}, tail)
-		for seen := k.Env.Machine.Clock().Now(); k.is("follow") && c.State == containerd.Running; {
+		for seen := k.Env.Machine.Clock().Now(); k.boolFlag("follow") && c.State == containerd.Running; {
 			k.Proc.Sleep(time.Second)
 			now := k.Env.Machine.Clock().Now()
 			print(seen, -1)
@@ -268,7 +268,7 @@ func (k *cri) logs() int {
 }
 
 // exec runs a command in a container. Unlike kubectl exec, it needs no API server.
-func (k *cri) exec() int {
+func (k *crictlRun) exec() int {
 	args := k.flags.Args()
 	if len(args) < 2 {
 		return k.Failf(1, "FATA[0000] execing command in container: non-empty container id and command are required")
@@ -279,14 +279,14 @@ func (k *cri) exec() int {
 		return k.Failf(1, "FATA[0000] execing command in container: rpc error: code = NotFound desc = an error occurred "+
 			"when try to find container %q: not found", args[0])
 	}
-	if err := list[at].NotFound(args[1]); err != nil {
+	if err := list[at].CheckExecutable(args[1]); err != nil {
 		return k.Failf(1, "FATA[0000] execing command in container: Internal error occurred: error executing command in "+
 			"container: failed to exec in container: OCI runtime exec failed: exec failed: unable to start container "+
 			"process: %v", err)
 	}
 	stdin := ""
-	if k.is("interactive") && !k.Stdin.Terminal() {
-		stdin = k.Stdin.All(k.Proc)
+	if k.boolFlag("interactive") && !k.Stdin.IsTerminal() {
+		stdin = k.Stdin.ReadAll(k.Proc)
 	}
 	e, _ := list[at].Exec(k.Proc, args[1:], stdin, sim.Forever)
 	k.Printf("%s", e.Stdout)
@@ -297,13 +297,13 @@ func (k *cri) exec() int {
 	return 0
 }
 
-func (k *cri) version() int {
+func (k *crictlRun) version() int {
 	k.Printf("Version:  0.1.0\nRuntimeName:  containerd\nRuntimeVersion:  v%s\nRuntimeApiVersion:  v1\n",
 		containerd.Version)
 	return 0
 }
 
-func (k *cri) info() int {
+func (k *crictlRun) info() int {
 	k.Printf("%s\n", `{
   "status": {
     "conditions": [
@@ -316,7 +316,7 @@ func (k *cri) info() int {
 }
 
 // removePod implements stopp and rmp by stopping all containers of a pod. The kubelet then recreates them.
-func (k *cri) removePod() int {
+func (k *crictlRun) removePod() int {
 	status := 0
 	for _, id := range k.flags.Args() {
 		found := false
@@ -342,9 +342,9 @@ func (k *cri) removePod() int {
 	return status
 }
 
-func (k *cri) inspect() int {
+func (k *crictlRun) inspect() int {
 	type object = map[string]any
-	return k.each("getting the status of", func(c *containerd.Container) error {
+	return k.forEachContainer("getting the status of", func(c *containerd.Container) error {
 		status := object{"id": c.ID, "metadata": object{"name": c.Name, "attempt": c.Attempt},
 			"state":     "CONTAINER_" + strings.ToUpper(stateNames[c.State]),
 			"createdAt": c.CreatedAt.UTC().Format(time.RFC3339Nano), "image": object{"image": c.Image},
@@ -368,7 +368,7 @@ func (k *cri) inspect() int {
 }
 
 // formatAge formats the time elapsed since at, as crictl does (HumanDuration in docker/go-units).
-func (k *cri) since(at time.Time) string {
+func (k *crictlRun) formatAge(at time.Time) string {
 	d := k.Env.Machine.Clock().Now().Sub(at)
 	seconds := int(d / time.Second)
 	minutes := int(d / time.Minute)

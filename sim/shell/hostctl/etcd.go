@@ -19,8 +19,8 @@ func etcd(c *call) int {
 		c.Printf("etcd Version: %s\n", release.EtcdVersion())
 		return 0
 	}
-	return c.External("etcd", func(p *hardware.Process, proc *sim.Proc) int {
-		raft.MainLogging(p, append([]string{"--ksim-version=" + release.EtcdVersion()}, c.Args[1:]...),
+	return c.RunAsProcess("etcd", func(p *hardware.Process, proc *sim.Proc) int {
+		raft.MainWithLogSink(p, append([]string{"--ksim-version=" + release.EtcdVersion()}, c.Args[1:]...),
 			func(line *logline.Line) { c.Failf(0, "%s", line) })
 		code, _ := sim.NewFuture[int]().Await(proc, sim.Forever) // block until the process exits or is killed
 		return code

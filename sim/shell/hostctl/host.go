@@ -37,16 +37,16 @@ func uptime(c *call) int {
 		length = fmt.Sprintf("%d min", minutes)
 	}
 	if days := hours / 24; days > 0 {
-		length = count(days, "day") + ", " + length
+		length = pluralize(days, "day") + ", " + length
 	}
-	switch args := program.Words(c.Args[1:]); args {
+	switch args := program.JoinArgs(c.Args[1:]); args {
 	case "":
 		c.Printf(" %s up %s,  1 user,  load average: 0.00, 0.00, 0.00\n", now.Format(time.TimeOnly), length)
 	case "-s":
 		c.Printf("%s\n", now.Add(-up).Format(time.DateTime))
 	case "-p":
 		var parts []string
-		for _, part := range []string{count(hours/24, "day"), count(hours%24, "hour"), count(minutes, "minute")} {
+		for _, part := range []string{pluralize(hours/24, "day"), pluralize(hours%24, "hour"), pluralize(minutes, "minute")} {
 			if !strings.HasPrefix(part, "0") {
 				parts = append(parts, part)
 			}
@@ -61,7 +61,7 @@ func uptime(c *call) int {
 	return 0
 }
 
-func count(n int, what string) string {
+func pluralize(n int, what string) string {
 	if n != 1 {
 		what += "s"
 	}
@@ -89,14 +89,14 @@ func argvOf(c *call, p *hardware.Process) (argv []string, since time.Time) {
 
 func ps(c *call) int {
 	layout := "%-8s %7d  0.0  0.0      0     0 ?        Ss   %s   0:00 %s\n"
-	switch strings.TrimLeft(program.Words(c.Args[1:]), "-") {
+	switch strings.TrimLeft(program.JoinArgs(c.Args[1:]), "-") {
 	case "aux", "auxw", "auxww":
 		c.Printf("USER         PID %%CPU %%MEM    VSZ   RSS TTY      STAT START   TIME COMMAND\n")
 	case "ef", "eaf":
 		layout = "%-8s %7d       1  0 %s ?        00:00:00 %s\n"
 		c.Printf("UID          PID    PPID  C STIME TTY          TIME CMD\n")
 	default:
-		return c.Failf(1, "ps %s is not modelled by ksim; there are ps aux and ps -ef", program.Words(c.Args[1:]))
+		return c.Failf(1, "ps %s is not modelled by ksim; there are ps aux and ps -ef", program.JoinArgs(c.Args[1:]))
 	}
 	for _, p := range c.Env.Machine.Processes() {
 		argv, since := argvOf(c, p)
@@ -106,9 +106,9 @@ func ps(c *call) int {
 }
 
 func ss(c *call) int {
-	options := strings.ReplaceAll(program.Words(c.Args[1:]), " -", "")
+	options := strings.ReplaceAll(program.JoinArgs(c.Args[1:]), " -", "")
 	if strings.Trim(options, "-ltnpu4") != "" || !strings.Contains(options, "l") {
-		return c.Failf(1, "ss %s is not modelled by ksim; there is ss -ltnp", program.Words(c.Args[1:]))
+		return c.Failf(1, "ss %s is not modelled by ksim; there is ss -ltnp", program.JoinArgs(c.Args[1:]))
 	}
 	const layout = "%-6s %-6s %-6s %20s %20s %s\n"
 	c.Printf(layout, "State", "Recv-Q", "Send-Q", "Local Address:Port", "Peer Address:Port", "Process")
@@ -148,7 +148,7 @@ func ip(c *call) int {
 	}
 	shows := len(words) == 1 || len(words) == 2 && words[1] == "show"
 	if !shows || !strings.HasPrefix("address", words[0]) {
-		return c.Failf(1, "ip %s is not modelled by ksim; there is ip address", program.Words(c.Args[1:]))
+		return c.Failf(1, "ip %s is not modelled by ksim; there is ip address", program.JoinArgs(c.Args[1:]))
 	}
 	address := c.Env.Machine.IP()
 	_, shared := c.Env.Machine.Addresses()

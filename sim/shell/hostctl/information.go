@@ -24,7 +24,7 @@ import (
 // happened.
 
 // InfoPrograms returns the commands that report information about a machine, in the order in which help lists them.
-func Information() []*program.Program {
+func InfoPrograms() []*program.Program {
 	return []*program.Program{
 		{Name: "ping", Usage: "ping [-c N] [-W SECONDS] [-w SECONDS] [-i SECONDS] [-q] HOST",
 			Help: "test whether a machine or a pod answers", Run: ping},
@@ -42,7 +42,7 @@ func Information() []*program.Program {
 }
 
 // parseFlags parses the command's flags. On failure it prints an error and returns false.
-func parsed(c *call, f *pflag.FlagSet) bool {
+func parseFlags(c *call, f *pflag.FlagSet) bool {
 	err := f.Parse(c.Args[1:])
 	if err != nil {
 		c.Failf(1, "%s: %v (or not modelled by ksim)", c.Args[0], err)
@@ -51,7 +51,7 @@ func parsed(c *call, f *pflag.FlagSet) bool {
 }
 
 // humanSize formats a size in KiB like df -h and free -h, for example 1.5G or 100G.
-func rounded(kib int64) string {
+func humanSize(kib int64) string {
 	units, tenths := "KMGT", kib*10
 	for len(units) > 1 && tenths >= 10240 {
 		tenths, units = (tenths+1023)/1024, units[1:]
@@ -70,13 +70,13 @@ func df(c *call) int {
 	human := f.BoolP("human-readable", "h", false, "")
 	f.BoolP("kibibytes", "k", false, "")
 	f.BoolP("portability", "P", false, "")
-	if !parsed(c, f) {
+	if !parseFlags(c, f) {
 		return 1
 	}
 	disk, capacity := c.Env.Machine.Disk(), admin.Of(c.Env).Capacity(c.Env.Machine.Name)
 	size := max(capacity.StorageEphemeral().Value()>>10, 1)
 	used := min(disk.Used()>>10, size)
-	if disk.Room() < 4096 { // with less than one block free, report the disk as full
+	if disk.Available() < 4096 { // with less than one block free, report the disk as full
 		used = size
 	}
 	layout := "%-14s %10s %9s %9s %4s %s\n"
@@ -87,7 +87,7 @@ func df(c *call) int {
 	if *human {
 		layout = "%-14s %5s %5s %5s %4s %s\n"
 		title = []any{"Size", "Used", "Avail"}
-		number = rounded
+		number = humanSize
 	}
 	names, status := f.Args(), 0
 	if len(names) == 0 {
@@ -116,7 +116,7 @@ func free(c *call) int {
 	mebi := f.BoolP("mebi", "m", false, "")
 	gibi := f.BoolP("gibi", "g", false, "")
 	f.BoolP("kibi", "k", false, "")
-	if !parsed(c, f) {
+	if !parseFlags(c, f) {
 		return 1
 	}
 	capacity := admin.Of(c.Env).Capacity(c.Env.Machine.Name)
@@ -127,7 +127,7 @@ func free(c *call) int {
 		case *human && kib == 0:
 			return "0B"
 		case *human:
-			return rounded(kib) + "i"
+			return humanSize(kib) + "i"
 		case *gibi:
 			kib >>= 20
 		case *mebi:
@@ -151,7 +151,7 @@ func nproc(c *call) int {
 }
 
 func swapoff(c *call) int {
-	if words := program.Words(c.Args[1:]); words != "-a" && words != "--all" {
+	if words := program.JoinArgs(c.Args[1:]); words != "-a" && words != "--all" {
 		return c.Failf(1, "swapoff: only swapoff -a is modelled by ksim; machines have no swap")
 	}
 	return 0
@@ -160,7 +160,7 @@ func swapoff(c *call) int {
 func dmesg(c *call) int {
 	f := pflag.NewFlagSet("dmesg", pflag.ContinueOnError)
 	clock := f.BoolP("ctime", "T", false, "")
-	if !parsed(c, f) {
+	if !parseFlags(c, f) {
 		return 1
 	}
 	m := c.Env.Machine
@@ -188,7 +188,7 @@ func dmesg(c *call) int {
 
 func hostnamectl(c *call) int {
 	m := c.Env.Machine
-	switch words := program.Words(c.Args[1:]); words {
+	switch words := program.JoinArgs(c.Args[1:]); words {
 	case "hostname", "--static":
 		c.Printf("%s\n", m.Name)
 		return 0
@@ -209,7 +209,7 @@ func hostnamectl(c *call) int {
 }
 
 func crontab(c *call) int {
-	if words := program.Words(c.Args[1:]); words == "-l" || words == "-r" {
+	if words := program.JoinArgs(c.Args[1:]); words == "-l" || words == "-r" {
 		return c.Failf(1, "no crontab for root")
 	}
 	return c.Failf(1, "crontab: cron is not modelled by ksim; use a CronJob, or a loop with sleep in the background")
@@ -218,7 +218,7 @@ func crontab(c *call) int {
 func iptablesSave(c *call) int {
 	f := pflag.NewFlagSet("iptables-save", pflag.ContinueOnError)
 	only := f.StringP("table", "t", "", "")
-	if !parsed(c, f) {
+	if !parseFlags(c, f) {
 		return 1
 	}
 	tables := []string{"filter", "nat"}

@@ -18,22 +18,22 @@ import (
 func itoa(n int) string { return strconv.Itoa(n) }
 
 // journalEntry is one line of the systemd journal.
-type line struct {
-	at    time.Time
-	order int    // sort key among entries with the same timestamp
-	by    string // the logging process, such as systemd[1]
-	text  string
+type journalEntry struct {
+	at     time.Time
+	order  int    // sort key among entries with the same timestamp
+	source string // the logging process, such as systemd[1]
+	text   string
 }
 
 // formatShort formats the entry in journalctl's default output format.
-func (l *line) short(machine string) string {
-	return l.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + l.by + ": " + l.text
+func (l *journalEntry) formatShort(machine string) string {
+	return l.at.UTC().Format("Jan 02 15:04:05") + " " + machine + " " + l.source + ": " + l.text
 }
 
 // journal returns the log entries of systemd and of the given units, oldest first. If units is empty, it includes all
 // units.
-func (r *request) journal(units []string) []line {
-	var lines []line
+func (r *unitCommand) journal(units []string) []journalEntry {
+	var lines []journalEntry
 	notes := r.systemd.Journal()
 	if len(units) == 0 {
 		for _, n := range notes {
@@ -44,34 +44,34 @@ func (r *request) journal(units []string) []line {
 	}
 	ends := map[int]int{} // maps a PID to the index of the systemd entry that records its exit
 	for i, n := range notes {
-		if n.Ended {
+		if n.ProcessExited {
 			ends[n.PID] = i
 		}
 		if slices.Contains(units, n.Unit) {
-			lines = append(lines, line{n.At, i, "systemd[1]", n.Text})
+			lines = append(lines, journalEntry{n.At, i, "systemd[1]", n.Text})
 		}
 	}
 	for _, unit := range units {
-		ran := slices.ContainsFunc(notes, func(n systemd.Line) bool { return n.Unit == unit && n.PID > 0 })
+		ran := slices.ContainsFunc(notes, func(n systemd.JournalLine) bool { return n.Unit == unit && n.PID > 0 })
 		if !ran { // skip units that never ran, so a container of the same name is not included
 			continue
 		}
-		for _, l := range logs.Of(r.Env.Machine, unit, 0, r.Proc.Now()) {
+		for _, l := range logs.ForComponent(r.Env.Machine, unit, 0, r.Proc.Now()) {
 			order := len(notes)
 			if l.PID == 0 {
 				l.PID = pidAt(notes, unit, l.At)
 			} else if end, ended := ends[l.PID]; ended {
 				order = end - 1 // a process's output precedes the entry for its exit
 			}
-			lines = append(lines, line{l.At, order, unit + "[" + itoa(l.PID) + "]", l.Text})
+			lines = append(lines, journalEntry{l.At, order, unit + "[" + itoa(l.PID) + "]", l.Text})
 		}
 	}
-	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.order, b.order)) })
+	slices.SortStableFunc(lines, func(a, b journalEntry) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.order, b.order)) })
 	return lines
 }
 
 // pidAt returns the PID that a unit had at the given time.
-func pidAt(notes []systemd.Line, unit string, at time.Time) int {
+func pidAt(notes []systemd.JournalLine, unit string, at time.Time) int {
 	pid := 0
 	for _, n := range notes {
 		if n.Unit == unit && !n.At.After(at) {
@@ -98,10 +98,10 @@ func journalctl(c *call) int {
 		}
 		return c.Failf(1, "journalctl: %v", err)
 	}
-	r := request{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
+	r := unitCommand{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
 	now := c.Env.Machine.Clock().Now()
-	from, ok := moment(*since, now)
-	to, okTo := moment(*until, now)
+	from, ok := parseTimestamp(*since, now)
+	to, okTo := parseTimestamp(*until, now)
 	switch {
 	case !ok:
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
@@ -113,7 +113,7 @@ func journalctl(c *call) int {
 	for i, unit := range *units {
 		(*units)[i] = strings.TrimSuffix(unit, ".service")
 	}
-	lines := slices.DeleteFunc(r.journal(*units), func(l line) bool {
+	lines := slices.DeleteFunc(r.journal(*units), func(l journalEntry) bool {
 		return l.at.Before(from) || !to.IsZero() && l.at.After(to)
 	})
 	n, err := strconv.Atoi(*count)
@@ -132,36 +132,36 @@ func journalctl(c *call) int {
 	if len(lines) == 0 && !*follow {
 		c.Printf("-- No entries --\n")
 	}
-	r.write(lines, *output)
+	r.printEntries(lines, *output)
 	if *follow {
-		r.follow(*units, *output, now)
+		r.followJournal(*units, *output, now)
 	}
 	return 0
 }
 
-func (r *request) write(lines []line, output string) {
+func (r *unitCommand) printEntries(lines []journalEntry, output string) {
 	for i := range lines {
 		if output == "cat" {
 			r.Printf("%s\n", lines[i].text)
 		} else {
-			r.Printf("%s\n", lines[i].short(r.Env.Machine.Name))
+			r.Printf("%s\n", lines[i].formatShort(r.Env.Machine.Name))
 		}
 	}
 }
 
 // followJournal prints new entries until the command is terminated or the reader of its output exits.
-func (r *request) follow(units []string, output string, seen time.Time) {
-	for !r.Unread() {
+func (r *unitCommand) followJournal(units []string, output string, seen time.Time) {
+	for !r.ReaderClosed() {
 		r.Proc.Sleep(time.Second)
 		now := r.Env.Machine.Clock().Now()
-		r.write(slices.DeleteFunc(r.journal(units), func(l line) bool { return !l.at.After(seen) }), output)
+		r.printEntries(slices.DeleteFunc(r.journal(units), func(l journalEntry) bool { return !l.at.After(seen) }), output)
 		seen = now
 	}
 }
 
 // parseTimestamp parses a time in the formats of --since (systemd.time(7)), such as "2026-01-01 00:05:00", "00:05", "5
 // min ago", "-5min" or "today".
-func moment(text string, now time.Time) (at time.Time, ok bool) {
+func parseTimestamp(text string, now time.Time) (at time.Time, ok bool) {
 	text = strings.TrimSpace(text)
 	switch text {
 	case "":

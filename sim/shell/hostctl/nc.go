@@ -34,10 +34,10 @@ func nc(c *call) int {
 		return c.Failf(1, "nc: getaddrinfo for host %q port %s: %v", f.Arg(0), f.Arg(1), err)
 	}
 	status := 0
-	try := knock
+	try := probeTCP
 	protocol := "tcp"
 	if *udp {
-		try, protocol = knockUDP, "udp"
+		try, protocol = probeUDP, "udp"
 	}
 	for _, port := range f.Args()[1:] {
 		if _, err := strconv.Atoi(port); err != nil {
@@ -47,9 +47,9 @@ func nc(c *call) int {
 		switch {
 		case !*verbose:
 		case err != nil && c.Env.BusyBox:
-			c.Failf(0, "nc: %s (%s:%s): %s", f.Arg(0), address, port, whyNot(err))
+			c.Failf(0, "nc: %s (%s:%s): %s", f.Arg(0), address, port, connectErrorText(err))
 		case err != nil:
-			c.Failf(0, "nc: connect to %s port %s (%s) failed: %s", f.Arg(0), port, protocol, whyNot(err))
+			c.Failf(0, "nc: connect to %s port %s (%s) failed: %s", f.Arg(0), port, protocol, connectErrorText(err))
 		case c.Env.BusyBox:
 			c.Failf(0, "%s (%s:%s) open", f.Arg(0), address, port)
 		default:
@@ -66,9 +66,9 @@ func nc(c *call) int {
 
 // probeUDP sends a datagram. Only a refusal is an error, because nc cannot distinguish a silent server from a lost
 // datagram.
-func knockUDP(c *call, address string, within time.Duration) (err error) {
-	c.External("nc", func(p *hardware.Process, proc *sim.Proc) int {
-		err = (&hardware.Datagrams{Process: p, Address: address}).Ask(proc, max(within, time.Second))
+func probeUDP(c *call, address string, within time.Duration) (err error) {
+	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
+		err = (&hardware.UDPSocket{Process: p, Address: address}).RoundTrip(proc, max(within, time.Second))
 		return 0
 	})
 	if errors.Is(err, hardware.ErrRefused) {
@@ -78,16 +78,16 @@ func knockUDP(c *call, address string, within time.Duration) (err error) {
 }
 
 // synTimeout is how long Linux tries to connect (tcp_syn_retries 6, tcp_syn_linear_timeouts 4).
-const synTime = 131 * time.Second
+const synTimeout = 131 * time.Second
 
 // probeTCP opens a connection and closes it immediately. It returns the dial error, if any.
-func knock(c *call, address string, within time.Duration) error {
+func probeTCP(c *call, address string, within time.Duration) error {
 	if within == 0 {
-		within = synTime
+		within = synTimeout
 	}
 	done := sim.NewFuture[bool]()
 	var failed error
-	c.External("nc", func(p *hardware.Process, proc *sim.Proc) int {
+	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
 		p.Dial(address, within, func(conn *hardware.Conn, err error) {
 			failed = err
 			if err == nil {
@@ -101,13 +101,13 @@ func knock(c *call, address string, within time.Duration) error {
 	return failed
 }
 
-func whyNot(err error) string {
+func connectErrorText(err error) string {
 	switch {
 	case errors.Is(err, hardware.ErrRefused):
 		return "Connection refused"
 	case errors.Is(err, hardware.ErrUnreachable):
 		return "No route to host"
-	case errors.Is(err, hardware.ErrNoRoute):
+	case errors.Is(err, hardware.ErrNoSuchHost):
 		return "Name or service not known"
 	}
 	return "Connection timed out"

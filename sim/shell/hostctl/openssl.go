@@ -50,7 +50,7 @@ func openssl(c *call) int {
 	}
 	text := ""
 	if file == "" {
-		text = c.Stdin.All(c.Proc)
+		text = c.Stdin.ReadAll(c.Proc)
 	} else if data, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(file)); err == nil {
 		text = string(data)
 	} else {

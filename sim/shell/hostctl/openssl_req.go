@@ -24,7 +24,7 @@ var sslOptions = map[string][2]string{
 
 // parseSSLArgs parses the options of an openssl command; genrsa also accepts a key size in bits. On failure it prints
 // an error and returns false.
-func sslArgs(c *call, command string) (given map[string]string, ok bool) {
+func parseSSLArgs(c *call, command string) (given map[string]string, ok bool) {
 	given = map[string]string{}
 	for args := c.Args[2:]; len(args) > 0; args = args[1:] {
 		known := sslOptions[command]
@@ -62,7 +62,7 @@ func newKey(c *call) []byte {
 }
 
 func genrsa(c *call) int {
-	given, ok := sslArgs(c, c.Args[1])
+	given, ok := parseSSLArgs(c, c.Args[1])
 	if !ok {
 		return 1
 	}
@@ -70,14 +70,14 @@ func genrsa(c *call) int {
 }
 
 func sslRequest(c *call) int {
-	given, ok := sslArgs(c, "req")
+	given, ok := parseSSLArgs(c, "req")
 	if !ok {
 		return 1
 	}
 	if given["-new"] == "" && given["-newkey"] == "" {
 		return showRequest(c, given)
 	}
-	subject, err := subjectOf(given["-subj"])
+	subject, err := parseSubject(given["-subj"])
 	if err != "" {
 		return c.Failf(1, "%s", err)
 	}
@@ -88,11 +88,11 @@ func sslRequest(c *call) int {
 	} else if status := sslWrite(c, cmp.Or(given["-keyout"], "privkey.pem"), newKey(c)); status != 0 {
 		return status
 	}
-	return sslWrite(c, given["-out"], hardware.Request(subject))
+	return sslWrite(c, given["-out"], hardware.CertificateRequest(subject))
 }
 
 // parseSubject parses a subject such as /CN=alice/O=dev. On failure it returns an error message.
-func subjectOf(text string) (subject, wrong string) {
+func parseSubject(text string) (subject, message string) {
 	if text == "" {
 		return "", "openssl req: ksim asks no questions; name the subject with -subj, as in -subj \"/CN=alice/O=dev\""
 	}
@@ -118,7 +118,7 @@ func showRequest(c *call, given map[string]string) int {
 	if status != 0 {
 		return status
 	}
-	subject, err := hardware.ParseRequest(text)
+	subject, err := hardware.ParseCertificateRequest(text)
 	if err != nil {
 		return c.Failf(1, "Unable to load X509 request")
 	}
@@ -137,7 +137,7 @@ func showRequest(c *call, given map[string]string) int {
 
 func sslRead(c *call, file, what string) (text []byte, status int) {
 	if file == "" {
-		return []byte(c.Stdin.All(c.Proc)), 0
+		return []byte(c.Stdin.ReadAll(c.Proc)), 0
 	}
 	text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(file))
 	if err != nil {
@@ -148,7 +148,7 @@ func sslRead(c *call, file, what string) (text []byte, status int) {
 
 // signRequest implements openssl x509 -req, which signs a certificate request with a CA.
 func signRequest(c *call) int {
-	given, ok := sslArgs(c, "x509")
+	given, ok := parseSSLArgs(c, "x509")
 	if !ok {
 		return 1
 	}
@@ -156,7 +156,7 @@ func signRequest(c *call) int {
 	if status != 0 {
 		return status
 	}
-	subject, err := hardware.ParseRequest(text)
+	subject, err := hardware.ParseCertificateRequest(text)
 	if err != nil {
 		return c.Failf(1, "Unable to load X509 request")
 	}

@@ -16,11 +16,11 @@ import (
 // overlap of requests when a reply takes longer than the interval.
 
 // pingRun is the state of one ping invocation.
-type pinging struct {
+type pingRun struct {
 	*call
 	quiet        bool
 	sent, errors int
-	times        []time.Duration
+	roundTrips   []time.Duration
 }
 
 func ping(c *call) int {
@@ -30,7 +30,7 @@ func ping(c *call) int {
 	deadline := f.StringP("deadline", "w", "0", "")
 	f.BoolP("numeric", "n", false, "")
 	f.BoolP("ipv4", "4", false, "")
-	if !parsed(c, f) {
+	if !parseFlags(c, f) {
 		return 2
 	}
 	if f.NArg() != 1 {
@@ -51,29 +51,29 @@ func ping(c *call) int {
 	case err != nil:
 		return c.Failf(2, "ping: %s: %v", f.Arg(0), err)
 	}
-	p, began := &pinging{call: c, quiet: *quiet}, c.Proc.Now()
+	p, began := &pingRun{call: c, quiet: *quiet}, c.Proc.Now()
 	var lasted time.Duration
-	for (*count == 0 || p.sent < *count) && !c.Unread() {
+	for (*count == 0 || p.sent < *count) && !c.ReaderClosed() {
 		due := began.Add(time.Duration(p.sent) * interval)
 		if limit > 0 && max(due, c.Proc.Now()).Sub(began) >= limit {
 			break
 		}
 		c.Proc.Sleep(max(due.Sub(c.Proc.Now()), 0))
 		lasted = c.Proc.Now().Sub(began)
-		if !p.once(f.Arg(0), address) {
+		if !p.sendEcho(f.Arg(0), address) {
 			return c.Failf(2, "ping: %s: Name or service not known", f.Arg(0))
 		}
 	}
-	if limit == 0 && len(p.times)+p.errors == 0 { // with no replies, ping waits out the -W timeout
+	if limit == 0 && len(p.roundTrips)+p.errors == 0 { // with no replies, ping waits out the -W timeout
 		c.Proc.Sleep(seconds[1])
 	}
 	return p.summarize(f.Arg(0), lasted)
 }
 
 // sendEcho sends one echo request and waits for the reply, if any. It returns false if the host is unknown.
-func (p *pinging) once(host, address string) bool {
+func (p *pingRun) sendEcho(host, address string) bool {
 	ip, takes, err := p.Env.Machine.Echo(address)
-	if errors.Is(err, hardware.ErrNoRoute) {
+	if errors.Is(err, hardware.ErrNoSuchHost) {
 		return false
 	}
 	p.sent++
@@ -84,8 +84,8 @@ func (p *pinging) once(host, address string) bool {
 	line := ""
 	switch {
 	case err == nil:
-		p.times = append(p.times, takes)
-		line = fmt.Sprintf("64 bytes from %s: icmp_seq=%d ttl=64 time=%s ms\n", ip, p.sent, milliseconds(takes))
+		p.roundTrips = append(p.roundTrips, takes)
+		line = fmt.Sprintf("64 bytes from %s: icmp_seq=%d ttl=64 time=%s ms\n", ip, p.sent, formatMilliseconds(takes))
 	case errors.Is(err, hardware.ErrUnreachable):
 		p.errors++
 		line = fmt.Sprintf("From %s icmp_seq=%d Destination Host Unreachable\n", p.Env.Machine.IP(), p.sent)
@@ -96,25 +96,25 @@ func (p *pinging) once(host, address string) bool {
 	return true
 }
 
-func milliseconds(d time.Duration) string {
+func formatMilliseconds(d time.Duration) string {
 	return fmt.Sprintf("%d.%03d", d.Milliseconds(), d.Microseconds()%1000)
 }
 
-func (p *pinging) summarize(host string, lasted time.Duration) int {
+func (p *pingRun) summarize(host string, lasted time.Duration) int {
 	failed := ""
 	if p.errors > 0 {
 		failed = fmt.Sprintf(" +%d errors,", p.errors)
 	}
 	p.Printf("\n--- %s ping statistics ---\n%d packets transmitted, %d received,%s %d%% packet loss, time %dms\n", host,
-		p.sent, len(p.times), failed, 100*(p.sent-len(p.times))/max(p.sent, 1), lasted.Milliseconds())
-	if len(p.times) == 0 {
+		p.sent, len(p.roundTrips), failed, 100*(p.sent-len(p.roundTrips))/max(p.sent, 1), lasted.Milliseconds())
+	if len(p.roundTrips) == 0 {
 		return 1
 	}
 	var sum time.Duration
-	for _, d := range p.times {
+	for _, d := range p.roundTrips {
 		sum += d
 	}
-	p.Printf("rtt min/avg/max = %s/%s/%s ms\n", milliseconds(slices.Min(p.times)),
-		milliseconds(sum/time.Duration(len(p.times))), milliseconds(slices.Max(p.times)))
+	p.Printf("rtt min/avg/max = %s/%s/%s ms\n", formatMilliseconds(slices.Min(p.roundTrips)),
+		formatMilliseconds(sum/time.Duration(len(p.roundTrips))), formatMilliseconds(slices.Max(p.roundTrips)))
 	return 0
 }

@@ -11,13 +11,13 @@ import (
 // statusLines is the number of journal lines that systemctl status shows.
 const statusLines = 10
 
-func (r *request) status() int {
+func (r *unitCommand) status() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
 		return r.Failf(exitNoSuchUnit, "Unit %s.service could not be found.", r.unit)
 	}
-	r.warn()
-	active, sub := words(status.State)
+	r.warnIfNeedsReload()
+	active, sub := stateNamesOf(status.State)
 	mark := map[systemd.State]string{systemd.Active: "●", systemd.Failed: "×", systemd.Activating: "●"}[status.State]
 	if mark == "" {
 		mark = "○"
@@ -28,7 +28,7 @@ func (r *request) status() int {
 	}
 	r.Printf("%s %s.service - %s\n", mark, r.unit, status.Description)
 	r.Printf("     Loaded: loaded (%s/%s.service; %s; preset: enabled)\n", systemd.UnitDir, r.unit,
-		enabled(status.Enabled))
+		enabledText(status.Enabled))
 	for i, file := range r.systemd.DropIns(r.unit) {
 		if i == 0 {
 			r.Printf("    Drop-In: %s\n", path.Dir(file))
@@ -38,7 +38,7 @@ func (r *request) status() int {
 	r.Printf("     Active: %s (%s)%s", active, sub, result)
 	if status.Since > 0 {
 		since := r.Env.Machine.Datacenter().Kernel().Wall(status.Since)
-		r.Printf(" since %s; %s", stamp(since), ago(r.Env.Machine.Clock().Now().Sub(since)))
+		r.Printf(" since %s; %s", formatTimestamp(since), formatAgo(r.Env.Machine.Clock().Now().Sub(since)))
 	}
 	r.Printf("\n")
 	if status.PID > 0 {
@@ -56,7 +56,7 @@ func (r *request) status() int {
 	if lines := r.journal([]string{r.unit}); len(lines) > 0 {
 		r.Printf("\n")
 		for _, line := range lines[max(len(lines)-statusLines, 0):] {
-			r.Printf("%s\n", line.short(r.Env.Machine.Name))
+			r.Printf("%s\n", line.formatShort(r.Env.Machine.Name))
 		}
 	}
 	if status.State != systemd.Active {
@@ -66,7 +66,7 @@ func (r *request) status() int {
 }
 
 // formatAgo formats an elapsed time as systemd does, for example "5min 3s ago".
-func ago(d time.Duration) string {
+func formatAgo(d time.Duration) string {
 	parts := []string{}
 	for _, unit := range []struct {
 		length time.Duration

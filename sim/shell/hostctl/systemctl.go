@@ -52,7 +52,7 @@ func service(c *call) int {
 }
 
 // unitCommand is an invocation of systemctl or journalctl, with the unit that it currently operates on.
-type request struct {
+type unitCommand struct {
 	*call
 	systemd *systemd.Manager
 	unit    string
@@ -62,7 +62,7 @@ type request struct {
 
 func systemctl(c *call) int {
 	var words []string
-	r := request{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
+	r := unitCommand{call: c, systemd: admin.Of(c.Env).Systemd(c.Env.Machine.Name)}
 	for _, arg := range c.Args[1:] {
 		switch {
 		case arg == "--now":
@@ -87,19 +87,19 @@ func systemctl(c *call) int {
 		r.systemd.DaemonReload()
 		return 0
 	case "list-units":
-		return r.list()
+		return r.listUnits()
 	case "list-unit-files":
-		return r.files()
+		return r.listUnitFiles()
 	case "reboot":
 		return reboot(c)
 	case "poweroff", "halt":
 		return poweroff(c)
 	}
-	do := map[string]func(*request) int{"start": (*request).start, "stop": (*request).stop,
-		"restart": (*request).restart, "try-restart": (*request).restart, "reload-or-restart": (*request).restart,
-		"reload": (*request).reload, "enable": (*request).enable, "disable": (*request).disable,
-		"status": (*request).status, "is-active": (*request).isActive, "is-enabled": (*request).isEnabled,
-		"is-failed": (*request).isFailed, "cat": (*request).cat, "show": (*request).show}[verb]
+	do := map[string]func(*unitCommand) int{"start": (*unitCommand).start, "stop": (*unitCommand).stop,
+		"restart": (*unitCommand).restart, "try-restart": (*unitCommand).restart, "reload-or-restart": (*unitCommand).restart,
+		"reload": (*unitCommand).reload, "enable": (*unitCommand).enable, "disable": (*unitCommand).disable,
+		"status": (*unitCommand).status, "is-active": (*unitCommand).isActive, "is-enabled": (*unitCommand).isEnabled,
+		"is-failed": (*unitCommand).isFailed, "cat": (*unitCommand).cat, "show": (*unitCommand).show}[verb]
 	switch {
 	case do == nil:
 		return c.Failf(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
@@ -120,7 +120,7 @@ func systemctl(c *call) int {
 
 // advice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
 // because scripts use them to test for a unit.
-func (r *request) advice(verb string) program.Advice {
+func (r *unitCommand) advice(verb string) program.Advice {
 	if _, err := r.systemd.Status(r.unit); err == nil || strings.HasPrefix(verb, "is-") || verb == "show" {
 		return program.Advice{}
 	}
@@ -134,7 +134,7 @@ func (r *request) advice(verb string) program.Advice {
 const reloadTime = 200 * time.Millisecond
 
 // reportResult prints systemctl's message for a failed verb and returns the exit status, which is 0 if err is nil.
-func (r *request) wanted(verb string, err error) int {
+func (r *unitCommand) reportResult(verb string, err error) int {
 	if err == nil {
 		return 0
 	}
@@ -146,22 +146,22 @@ func (r *request) wanted(verb string, err error) int {
 }
 
 // warnIfNeedsReload prints a warning if the unit file has changed since the last daemon-reload.
-func (r *request) warn() {
+func (r *unitCommand) warnIfNeedsReload() {
 	if status, err := r.systemd.Status(r.unit); err == nil && status.NeedsReload {
 		r.Failf(0, "Warning: The unit file, source configuration file or drop-ins of %s.service changed on disk. "+
 			"Run 'systemctl daemon-reload' to reload units.", r.unit)
 	}
 }
 
-func (r *request) start() int {
-	r.warn()
+func (r *unitCommand) start() int {
+	r.warnIfNeedsReload()
 	err := r.systemd.Start(r.unit)
 	r.Proc.Sleep(time.Millisecond)
-	return r.wanted("start", err)
+	return r.reportResult("start", err)
 }
 
-func (r *request) stop() int {
-	r.warn()
+func (r *unitCommand) stop() int {
+	r.warnIfNeedsReload()
 	stopped := sim.NewFuture[struct{}]()
 	if r.systemd.Stop(r.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
 		return r.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", r.unit, r.unit)
@@ -170,33 +170,33 @@ func (r *request) stop() int {
 	return 0
 }
 
-func (r *request) restart() int {
-	r.warn()
+func (r *unitCommand) restart() int {
+	r.warnIfNeedsReload()
 	restarted := sim.NewFuture[struct{}]()
 	if err := r.systemd.Restart(r.unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
-		return r.wanted("restart", err)
+		return r.reportResult("restart", err)
 	}
 	_, _ = restarted.Await(r.Proc, sim.Forever) // cannot fail: there is no deadline
 	return 0
 }
 
-func (r *request) reload() int {
+func (r *unitCommand) reload() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
-		return r.wanted("reload", err)
+		return r.reportResult("reload", err)
 	}
 	return r.Failf(1, "Failed to reload %s.service: Job type reload is not applicable for unit %s.service.", r.unit,
 		r.unit)
 }
 
-const wants = "/etc/systemd/system/multi-user.target.wants/"
+const wantsDir = "/etc/systemd/system/multi-user.target.wants/"
 
-func (r *request) enable() int {
+func (r *unitCommand) enable() int {
 	was := r.systemd.Enabled(r.unit)
 	if err := r.systemd.Enable(r.unit); err != nil {
 		return r.Failf(1, "Failed to enable unit: Unit file %s.service does not exist.", r.unit)
 	}
 	if !was {
-		r.Failf(0, "Created symlink %s%s.service → %s/%s.service.", wants, r.unit, systemd.UnitDir, r.unit)
+		r.Failf(0, "Created symlink %s%s.service → %s/%s.service.", wantsDir, r.unit, systemd.UnitDir, r.unit)
 	}
 	if r.now {
 		return r.start()
@@ -204,13 +204,13 @@ func (r *request) enable() int {
 	return 0
 }
 
-func (r *request) disable() int {
+func (r *unitCommand) disable() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
 		return r.Failf(1, "Failed to disable unit: Unit file %s.service does not exist.", r.unit)
 	}
 	if r.systemd.Enabled(r.unit) {
 		r.systemd.Disable(r.unit)
-		r.Failf(0, "Removed \"%s%s.service\".", wants, r.unit)
+		r.Failf(0, "Removed \"%s%s.service\".", wantsDir, r.unit)
 	}
 	if r.now {
 		return r.stop()
@@ -218,7 +218,7 @@ func (r *request) disable() int {
 	return 0
 }
 
-func (r *request) isActive() int {
+func (r *unitCommand) isActive() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
 		r.Printf("inactive\n")
@@ -231,7 +231,7 @@ func (r *request) isActive() int {
 	return 0
 }
 
-func (r *request) isFailed() int {
+func (r *unitCommand) isFailed() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
 		status.State = systemd.Inactive
@@ -243,33 +243,33 @@ func (r *request) isFailed() int {
 	return 0
 }
 
-func (r *request) isEnabled() int {
+func (r *unitCommand) isEnabled() int {
 	if _, err := r.systemd.Status(r.unit); err != nil {
 		r.Printf("not-found\n")
 		return exitNoSuchUnit
 	}
-	r.Printf("%s\n", enabled(r.systemd.Enabled(r.unit)))
+	r.Printf("%s\n", enabledText(r.systemd.Enabled(r.unit)))
 	if !r.systemd.Enabled(r.unit) {
 		return 1
 	}
 	return 0
 }
 
-func enabled(is bool) string {
+func enabledText(is bool) string {
 	if is {
 		return "enabled"
 	}
 	return "disabled"
 }
 
-func (r *request) cat() int {
+func (r *unitCommand) cat() int {
 	disk := r.Env.Machine.Disk()
 	path := systemd.UnitDir + "/" + r.unit + ".service"
 	text, err := disk.ReadFile(path)
 	if err != nil {
 		return r.Failf(1, "No files found for %s.service.", r.unit)
 	}
-	r.warn()
+	r.warnIfNeedsReload()
 	r.Printf("# %s\n%s", path, text)
 	for _, path := range r.systemd.DropIns(r.unit) {
 		if text, err := disk.ReadFile(path); err == nil {
@@ -280,9 +280,9 @@ func (r *request) cat() int {
 }
 
 // show prints a service's properties, like systemctl show.
-func (r *request) show() int {
+func (r *unitCommand) show() int {
 	status, err := r.systemd.Status(r.unit)
-	active, sub := words(status.State)
+	active, sub := stateNamesOf(status.State)
 	load := "loaded"
 	if err != nil {
 		load = "not-found"
@@ -299,13 +299,13 @@ func (r *request) show() int {
 	}
 	r.Printf("Id=%s.service\nDescription=%s\nLoadState=%s\nActiveState=%s\nSubState=%s\nUnitFileState=%s\nMainPID=%d\n"+
 		"NRestarts=%d\nExecMainStatus=%d\nNeedDaemonReload=%s\n", r.unit, status.Description, load, active, sub,
-		enabled(status.Enabled), pid, status.Restarts, status.Exit.Code,
+		enabledText(status.Enabled), pid, status.Restarts, status.Exit.Code,
 		needsReload)
 	return 0
 }
 
 // stateNamesOf returns systemd's ActiveState and SubState for a state.
-func words(state systemd.State) (active, sub string) {
+func stateNamesOf(state systemd.State) (active, sub string) {
 	switch state {
 	case systemd.Active:
 		return "active", "running"
@@ -319,36 +319,36 @@ func words(state systemd.State) (active, sub string) {
 	return "inactive", "dead"
 }
 
-func (r *request) list() int {
+func (r *unitCommand) listUnits() int {
 	rows := [][]string{{"UNIT", "LOAD", "ACTIVE", "SUB", "DESCRIPTION"}}
 	for _, name := range r.systemd.Services() {
 		status, err := r.systemd.Status(name)
 		if err != nil {
 			continue
 		}
-		if active, sub := words(status.State); active != "inactive" && (!r.failed || active == "failed") {
+		if active, sub := stateNamesOf(status.State); active != "inactive" && (!r.failed || active == "failed") {
 			rows = append(rows, []string{name + ".service", "loaded", active, sub, status.Description})
 		}
 	}
-	table(r.call, rows)
+	printColumns(r.call, rows)
 	r.Printf("\n%d loaded units listed.\n", len(rows)-1)
 	return 0
 }
 
-func (r *request) files() int {
+func (r *unitCommand) listUnitFiles() int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
 	for _, file := range r.Env.Machine.Disk().Entries(systemd.UnitDir) {
 		if name, ok := strings.CutSuffix(file, ".service"); ok {
-			rows = append(rows, []string{file, enabled(r.systemd.Enabled(name)), "enabled"})
+			rows = append(rows, []string{file, enabledText(r.systemd.Enabled(name)), "enabled"})
 		}
 	}
-	table(r.call, rows)
+	printColumns(r.call, rows)
 	r.Printf("\n%d unit files listed.\n", len(rows)-1)
 	return 0
 }
 
 // printColumns prints rows in columns that are one space wider than their widest cell.
-func table(c *call, rows [][]string) {
+func printColumns(c *call, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -380,4 +380,4 @@ func poweroff(c *call) int {
 	return 0
 }
 
-func stamp(t time.Time) string { return t.UTC().Format("Mon 2006-01-02 15:04:05") + " UTC" }
+func formatTimestamp(t time.Time) string { return t.UTC().Format("Mon 2006-01-02 15:04:05") + " UTC" }

@@ -12,7 +12,7 @@ import (
 var files embed.FS
 
 // manifestURLs maps each embedded manifest to a regular expression for its URLs.
-var places = [...]struct{ file, url string }{
+var manifestURLs = [...]struct{ file, url string }{
 	{"metrics-server.yaml",
 		`github\.com/kubernetes-sigs/metrics-server/releases/(latest/download|download/v0\.[0-9.]+)/components\.yaml`},
 	{"php-apache.yaml", `((k8s|kubernetes)\.io|raw\.githubusercontent\.com/kubernetes/website/main/content/en)` +
@@ -21,7 +21,7 @@ var places = [...]struct{ file, url string }{
 
 // Manifest returns the manifest at a URL; ok is false if ksim has none.
 func Manifest(url string) (text []byte, ok bool) {
-	for _, place := range places {
+	for _, place := range manifestURLs {
 		if strings.HasPrefix(url, "http") && regexp.MustCompile(`^https?://(`+place.url+`)$`).MatchString(url) {
 			text, err := files.ReadFile(place.file)
 			return text, err == nil
@@ -35,7 +35,7 @@ const metricsServerURL = "https://github.com/kubernetes-sigs/metrics-server/rele
 
 // SuggestAlternative returns a sentence fragment that suggests a replacement for a URL that ksim does not serve, or ""
 // if there is none.
-func Instead(url string) string {
+func SuggestAlternative(url string) string {
 	if strings.Contains(url, "metrics-server") {
 		return ", but it has a metrics server at " + metricsServerURL
 	}

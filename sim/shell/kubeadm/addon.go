@@ -33,22 +33,22 @@ func addonFlags(f *pflag.FlagSet) {
 }
 
 // initPhase implements kubeadm init phase, which runs a single phase.
-func (r *run) initPhase() error {
-	if r.version.Minor < worded {
+func (r *invocation) initPhase() error {
+	if r.version.Minor < initPhasesSince {
 		return fmt.Errorf("kubeadm %s has no init phases yet: it is  kubeadm alpha phase", r.version.MinorVersion())
 	}
-	if len(r.words) == 0 {
+	if len(r.operands) == 0 {
 		return errors.New("missing subcommand; \"kubeadm init phase\" is not meant to be run on its own")
 	}
-	if r.words[0] == "addon" {
+	if r.operands[0] == "addon" {
 		return r.addonPhase()
 	}
-	return r.onePhase(r.words[0], r.words[1:])
+	return r.runSinglePhase(r.operands[0], r.operands[1:])
 }
 
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
-func (r *run) alphaPhase() error {
-	if len(r.words) == 0 || r.words[0] != "addon" || r.version.Minor > 12 {
+func (r *invocation) alphaPhase() error {
+	if len(r.operands) == 0 || r.operands[0] != "addon" || r.version.Minor > 12 {
 		return errors.New("of kubeadm alpha phase, ksim models  addon  up to v1.12; later it is  kubeadm init phase addon")
 	}
 	return r.addonPhase()
@@ -66,19 +66,19 @@ Available Commands:
 `
 
 // addonPhase installs the add-on named by the subcommand: all, coredns or kube-proxy.
-func (r *run) addonPhase() error {
-	if len(r.words) == 1 {
+func (r *invocation) addonPhase() error {
+	if len(r.operands) == 1 {
 		r.Printf(addonHelp)
 		return errors.New("subcommand is required")
 	}
-	which := r.words[1]
-	if len(r.words) > 2 || which != "all" && which != "coredns" && which != "kube-proxy" {
-		return fmt.Errorf("unknown command %q for \"kubeadm init phase addon\"", r.words[len(r.words)-1])
+	which := r.operands[1]
+	if len(r.operands) > 2 || which != "all" && which != "coredns" && which != "kube-proxy" {
+		return fmt.Errorf("unknown command %q for \"kubeadm init phase addon\"", r.operands[len(r.operands)-1])
 	}
 	kubernetes := r.version // default to kubeadm's own release, the newest that it can install
-	if given := r.text("kubernetes-version"); given != "" {
+	if given := r.stringFlag("kubernetes-version"); given != "" {
 		var err error
-		if kubernetes, err = semantic(given); err != nil {
+		if kubernetes, err = parseFullVersion(given); err != nil {
 			return err
 		}
 	}
@@ -87,24 +87,24 @@ func (r *run) addonPhase() error {
 	}
 	install := r.installer(kubernetes)
 	port, _ := r.flags.GetInt32("apiserver-bind-port") // cannot fail: the flag is always defined
-	address := r.text("apiserver-advertise-address")
+	address := r.stringFlag("apiserver-advertise-address")
 	if address == "" {
 		address = r.Env.Machine.IP()
 	}
 	install.Endpoint = fmt.Sprintf("https://%s:%d", address, port)
-	if given := r.text("control-plane-endpoint"); given != "" {
+	if given := r.stringFlag("control-plane-endpoint"); given != "" {
 		if !strings.Contains(given, ":") {
 			given = fmt.Sprintf("%s:%d", given, port)
 		}
 		install.Endpoint = "https://" + given
 	}
 	if which != "kube-proxy" {
-		if err := install.DNS(); err != nil {
+		if err := install.EnsureDNS(); err != nil {
 			return fmt.Errorf("error execution phase addon/coredns: %w", err)
 		}
 	}
 	if which != "coredns" {
-		if err := install.Proxy(); err != nil {
+		if err := install.EnsureProxy(); err != nil {
 			return fmt.Errorf("error execution phase addon/kube-proxy: %w", err)
 		}
 	}
@@ -112,16 +112,16 @@ func (r *run) addonPhase() error {
 }
 
 // installer returns an add-on installer for the given Kubernetes release that behaves like this kubeadm version.
-func (r *run) installer(kubernetes *api.Release) *addons.Installer {
+func (r *invocation) installer(kubernetes *api.Release) *addons.Installer {
 	return &addons.Installer{Proc: r.proc, Client: r.client, Printf: r.Printf,
 		Warnf: func(format string, args ...any) { r.warn("dns.go:205", format, args...) },
-		Config: addons.Config{Kubeadm: r.version, Kubernetes: kubernetes, Registry: r.text("image-repository"),
-			Endpoint: r.endpoint(), PodSubnet: r.text("pod-network-cidr"), ServiceSubnet: r.text("service-cidr"),
-			DNSDomain: r.text("service-dns-domain")}}
+		Config: addons.Config{Kubeadm: r.version, Kubernetes: kubernetes, Registry: r.stringFlag("image-repository"),
+			Endpoint: r.proxyEndpoint(), PodSubnet: r.stringFlag("pod-network-cidr"), ServiceSubnet: r.stringFlag("service-cidr"),
+			DNSDomain: r.stringFlag("service-dns-domain")}}
 }
 
 // proxyEndpoint returns the URL at which kube-proxy reaches the API server.
-func (r *run) endpoint() string {
+func (r *invocation) proxyEndpoint() string {
 	return "https://" + admin.Of(r.Env).Spec().ProxyEndpoint()
 }
 
@@ -130,21 +130,21 @@ var addonNames = [...]string{"coredns", "kube-proxy"}
 
 // upgradeAddons upgrades CoreDNS and kube-proxy. Since v1.28, this happens only on the last control plane node to be
 // upgraded.
-func (u *upgrade) addons() error {
+func (u *upgrade) upgradeAddons() error {
 	install := u.installer(u.target)
 	install.Upgrade = true
 	for i, name := range addonNames {
-		_, err := u.get(api.ConfigMaps, metav1.NamespaceSystem, name)
+		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)
 		missing := api.IsNotFound(err)
-		if missing && u.version.Minor > phased {
+		if missing && u.version.Minor > upgradePhasesSince {
 			u.Printf("[upgrade/addon] Skipping the addon/%s phase. The addon is disabled.\n", name)
 			continue
 		}
-		if u.version.AddonsAfterControlPlane && (i == 0 || u.version.Minor >= phased) {
-			switch others, err := u.unupgraded(); {
+		if u.version.AddonsAfterControlPlane && (i == 0 || u.version.Minor >= upgradePhasesSince) {
+			switch others, err := u.unupgradedControlPlanes(); {
 			case err != nil:
 				return fmt.Errorf("failed to determine whether all the control plane instances have been upgraded: %w", err)
-			case len(others) > 0 && u.version.Minor >= phased:
+			case len(others) > 0 && u.version.Minor >= upgradePhasesSince:
 				u.Printf("[upgrade/addon] Skipping upgrade of addons because control plane instances %v have not been upgraded\n",
 					others)
 				continue
@@ -155,10 +155,10 @@ func (u *upgrade) addons() error {
 			}
 		}
 		if missing {
-			u.tellMissing(name)
+			u.reportMissingAddon(name)
 			continue
 		}
-		do := map[string]func() error{"coredns": install.DNS, "kube-proxy": install.Proxy}[name]
+		do := map[string]func() error{"coredns": install.EnsureDNS, "kube-proxy": install.EnsureProxy}[name]
 		if err := do(); err != nil {
 			return err
 		}
@@ -167,11 +167,11 @@ func (u *upgrade) addons() error {
 }
 
 // reportMissingAddon reports that an add-on is not upgraded because it was never installed.
-func (u *upgrade) tellMissing(name string) {
+func (u *upgrade) reportMissingAddon(name string) {
 	const then = "deployed for this cluster. Note that once 'kubeadm upgrade apply' supports phases you will have to " +
 		"skip the %s upgrade manually"
 	switch {
-	case u.version.Minor < 19 || u.version.Minor == phased:
+	case u.version.Minor < 19 || u.version.Minor == upgradePhasesSince:
 		u.Failf(0, "ksim: kubeadm %s would install %s now; here a cluster without add-ons stays without them until "+
 			"somebody installs them", u.version.MinorVersion(), name)
 	case name == "kube-proxy":
@@ -190,12 +190,12 @@ func (u *upgrade) tellMissing(name string) {
 // checkDNS verifies that the CoreDNS configuration can be migrated, like RunCoreDNSMigrationCheck.
 func (u *upgrade) checkDNS() error {
 	unsupported, migrate := u.installer(u.target).CheckMigration()
-	return u.judgeChecks([]check{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
+	return u.reportChecks([]checkResult{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
 }
 
 // unupgradedControlPlanes returns the control plane nodes whose API server image differs from this node's, like
 // UnupgradedControlPlaneInstances.
-func (u *upgrade) unupgraded() (others []string, err error) {
+func (u *upgrade) unupgradedControlPlanes() (others []string, err error) {
 	pods, _, err := api.ListObjects[*corev1.Pod](u.proc, u.client, metav1.NamespaceSystem, api.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("failed to list kube-apiserver Pod from cluster: %w", err)

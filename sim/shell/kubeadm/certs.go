@@ -24,7 +24,7 @@ type credential struct {
 }
 
 // credentials returns the certificates that kubeadm renews, sorted by name.
-func (r *run) credentials() []credential {
+func (r *invocation) credentials() []credential {
 	const inside = "certificate embedded in the kubeconfig file for the "
 	admin := inside + "admin to use and for kubeadm itself"
 	list := []credential{{"admin.conf", admin, "ca", nil},
@@ -34,7 +34,7 @@ func (r *run) credentials() []credential {
 		list = append(list, credential{"super-admin.conf", inside + "super-admin", "ca", nil})
 	}
 	for _, c := range pki.Certificates(true) {
-		if !c.Authority() {
+		if !c.IsCA() {
 			list = append(list, credential{c.Name, c.LongName, strings.ReplaceAll(c.Signer, "/", "-"), &c})
 		}
 	}
@@ -43,7 +43,7 @@ func (r *run) credentials() []credential {
 }
 
 // read loads the current certificate from disk.
-func (c *credential) read(r *run) (hardware.Certificate, error) {
+func (c *credential) read(r *invocation) (hardware.Certificate, error) {
 	if c.file != nil {
 		return c.file.Read(r.Env.Machine)
 	}
@@ -56,16 +56,16 @@ func (c *credential) read(r *run) (hardware.Certificate, error) {
 }
 
 // renew issues a new certificate for the same user and server.
-func (c *credential) renew(r *run) error {
+func (c *credential) renew(r *invocation) error {
 	if c.file != nil {
-		return c.file.Make(r.Env.Machine, "", r.terms)
+		return c.file.Create(r.Env.Machine, "", r.certValidity)
 	}
 	path := "/etc/kubernetes/" + c.name
 	config, err := controlplane.ReadKubeconfig(r.process, path)
 	if err != nil {
 		return err
 	}
-	id, err := pki.Client(r.Env.Machine, config.User, r.terms)
+	id, err := pki.ClientIdentity(r.Env.Machine, config.User, r.certValidity)
 	if err != nil {
 		return err
 	}
@@ -73,32 +73,32 @@ func (c *credential) renew(r *run) error {
 }
 
 // certs implements kubeadm certs, which older releases call kubeadm alpha certs.
-func (r *run) certs() error {
+func (r *invocation) certs() error {
 	if r.version.Minor < 20 && r.Args[1] == "certs" {
 		return errors.New("unknown command \"certs\" for \"kubeadm\"")
 	}
-	if len(r.words) == 0 {
+	if len(r.operands) == 0 {
 		return errors.New("missing subcommand; \"kubeadm certs\" is not meant to be run on its own")
 	}
-	switch r.words[0] {
+	switch r.operands[0] {
 	case "certificate-key":
-		r.Printf("%s\n", r.newKey())
+		r.Printf("%s\n", r.newCertificateKey())
 		return nil
 	case "check-expiration":
-		r.tellSource("check-expiration")
+		r.loadConfigOrDefaults("check-expiration")
 		return r.checkExpiration()
 	case "renew":
-		if len(r.words) == 2 {
-			return r.renew(r.words[1])
+		if len(r.operands) == 2 {
+			return r.renew(r.operands[1])
 		}
 		return errors.New("missing subcommand; \"kubeadm certs renew\" is not meant to be run on its own")
 	}
 	return fmt.Errorf("kubeadm certs %s is not modelled by ksim; there are check-expiration, renew, certificate-key",
-		r.words[0])
+		r.operands[0])
 }
 
 // alphaCerts implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
-func (r *run) alphaCerts() error {
+func (r *invocation) alphaCerts() error {
 	if r.version.Minor < 15 || r.version.Minor > 19 {
 		return errors.New("ksim has kubeadm alpha certs from v1.15 to v1.19; since then it is  kubeadm certs")
 	}
@@ -106,7 +106,7 @@ func (r *run) alphaCerts() error {
 }
 
 // logReadingConfig prints the message that the cluster's configuration is being read (util/config/cluster.go).
-func (r *run) tellReading(tag string) {
+func (r *invocation) logReadingConfig(tag string) {
 	if r.version.Minor >= 32 {
 		r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n[%[1]s] "+
 			"Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n", tag)
@@ -118,22 +118,22 @@ func (r *run) tellReading(tag string) {
 
 // loadConfigOrDefaults reads the cluster's configuration and logs that it does so. If the API server is unreachable, it
 // falls back to the defaults (getInternalCfg).
-func (r *run) tellSource(tag string) {
+func (r *invocation) loadConfigOrDefaults(tag string) {
 	if r.version.Minor < 17 {
 		return
 	}
 	err := r.connect(adminConf)
 	if err == nil {
-		_, err = r.configuration()
+		_, err = r.clusterConfiguration()
 	}
-	r.tellReading(tag)
+	r.logReadingConfig(tag)
 	if err != nil {
 		r.Printf("[%s] Error reading configuration from the Cluster. Falling back to default configuration\n", tag)
 	}
 	r.Printf("\n")
 }
 
-func (r *run) checkExpiration() error {
+func (r *invocation) checkExpiration() error {
 	now := r.Env.Machine.Clock().Now()
 	left := func(c hardware.Certificate) string {
 		until := c.NotAfter.Sub(now)
@@ -170,7 +170,7 @@ func (r *run) checkExpiration() error {
 	all := pki.Certificates(true)
 	slices.SortFunc(all, func(a, b pki.Certificate) int { return strings.Compare(a.Name, b.Name) })
 	for _, c := range all {
-		if !c.Authority() {
+		if !c.IsCA() {
 			continue
 		}
 		if found, err := c.Read(r.Env.Machine); err == nil {
@@ -183,7 +183,7 @@ func (r *run) checkExpiration() error {
 }
 
 // renew renews the named certificate, or all of them if name is "all".
-func (r *run) renew(name string) error {
+func (r *invocation) renew(name string) error {
 	list := r.credentials()
 	if name != "all" {
 		list = slices.DeleteFunc(list, func(c credential) bool { return c.name != name })
@@ -191,7 +191,7 @@ func (r *run) renew(name string) error {
 			return fmt.Errorf("unknown command %q for \"kubeadm certs renew\"", name)
 		}
 	}
-	r.tellSource("renew")
+	r.loadConfigOrDefaults("renew")
 	for _, c := range list {
 		if _, err := c.read(r); err != nil {
 			r.Printf("MISSING! %s\n", c.longName)
@@ -211,6 +211,6 @@ func (r *run) renew(name string) error {
 
 // componentCertificates maps each component to the certificates that are renewed with it (renewCertsByComponent in
 // phases/upgrade/staticpods.go).
-var certificatesOf = map[string][]string{"etcd": {"etcd-server", "etcd-peer", "etcd-healthcheck-client"},
+var componentCertificates = map[string][]string{"etcd": {"etcd-server", "etcd-peer", "etcd-healthcheck-client"},
 	apiServer:                 {"apiserver", "apiserver-kubelet-client", "front-proxy-client", "apiserver-etcd-client"},
 	"kube-controller-manager": {"controller-manager.conf"}, "kube-scheduler": {"scheduler.conf"}}

@@ -16,30 +16,30 @@ import (
 // migrate, validate. Leaves out: component configurations, --allow-experimental-api.
 
 // flagsAllowedWithConfig are the flags that may be combined with --config (ValidateMixedArguments).
-var mixable = []string{"config", "ignore-preflight-errors", "dry-run", "kubeconfig", "v", "certificate-key", "token",
+var flagsAllowedWithConfig = []string{"config", "ignore-preflight-errors", "dry-run", "kubeconfig", "v", "certificate-key", "token",
 	"upload-certs", "experimental-upload-certs", "skip-certificate-key-print", "skip-token-print", "skip-phases", "yes",
 	"force", "node-name", "control-plane", "old-config", "new-config", "allow-deprecated-api"}
 
 // readConfig reads the file given by --config. It returns nil if the flag is not set.
-func (r *run) readConfig() (*config.File, error) {
-	path := r.text("config")
+func (r *invocation) readConfig() (*config.File, error) {
+	path := r.stringFlag("config")
 	if path == "" {
 		return nil, nil
 	}
 	var mixed error
 	r.flags.Visit(func(f *pflag.Flag) {
-		if !slices.Contains(mixable, f.Name) && mixed == nil {
-			mixed = &failure{exitError, errors.New("can not mix '--config' with arguments [" + f.Name + "]")}
+		if !slices.Contains(flagsAllowedWithConfig, f.Name) && mixed == nil {
+			mixed = &statusError{exitError, errors.New("can not mix '--config' with arguments [" + f.Name + "]")}
 		}
 	})
 	if mixed != nil {
 		return nil, mixed
 	}
-	return r.readFile(path, false)
+	return r.readConfigFile(path, false)
 }
 
 // readConfigFile reads a kubeadm configuration file and warns about fields that are not modeled.
-func (r *run) readFile(path string, strict bool) (*config.File, error) {
+func (r *invocation) readConfigFile(path string, strict bool) (*config.File, error) {
 	text, err := r.Env.Machine.Disk().ReadFile(r.Env.Path(path))
 	if err != nil {
 		return nil, fmt.Errorf("unable to read config from %q: open %s: no such file or directory", path, path)
@@ -48,14 +48,14 @@ func (r *run) readFile(path string, strict bool) (*config.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if more := file.Unmodelled(); len(more) > 0 {
+	if more := file.UnmodeledSettings(); len(more) > 0 {
 		r.Failf(0, "ksim: not modelled, and without effect here: %s", strings.Join(more, ", "))
 	}
 	return file, nil
 }
 
 // configureInit applies the --config file to a kubeadm init.
-func (r *run) configure(i *initialization) error {
+func (r *invocation) configureInit(i *initialization) error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
 		return err
@@ -69,134 +69,134 @@ func (r *run) configure(i *initialization) error {
 	if file.Init == nil {
 		return nil
 	}
-	if i.key == "" {
-		i.key = file.Init.CertificateKey
+	if i.certificateKey == "" {
+		i.certificateKey = file.Init.CertificateKey
 	}
 	if len(file.Init.BootstrapTokens) > 0 && i.token == "" {
 		i.token = file.Init.BootstrapTokens[0].Token
 	}
-	i.dry = i.dry || file.Init.DryRun
-	r.set("apiserver-advertise-address", file.Init.LocalAPIEndpoint.AdvertiseAddress)
-	r.add("skip-phases", file.Init.SkipPhases)
-	r.add("ignore-preflight-errors", file.Init.NodeRegistration.IgnorePreflightErrors)
+	i.dryRun = i.dryRun || file.Init.DryRun
+	r.setFlagFromConfig("apiserver-advertise-address", file.Init.LocalAPIEndpoint.AdvertiseAddress)
+	r.appendToFlag("skip-phases", file.Init.SkipPhases)
+	r.appendToFlag("ignore-preflight-errors", file.Init.NodeRegistration.IgnorePreflightErrors)
 	return nil
 }
 
 // setFlagFromConfig sets a flag to a value from the configuration file, unless the value is empty or the flag was given
 // explicitly.
-func (r *run) set(flag, value string) {
+func (r *invocation) setFlagFromConfig(flag, value string) {
 	if value != "" && !r.flags.Changed(flag) {
 		_ = r.flags.Set(flag, value) // cannot fail: the callers pass values that the flag accepts
 	}
 }
 
 // appendToFlag appends values to a string slice flag.
-func (r *run) add(flag string, values []string) {
+func (r *invocation) appendToFlag(flag string, values []string) {
 	for _, value := range values {
 		_ = r.flags.Set(flag, value) // cannot fail: the flag accepts any string
 	}
 }
 
 // configureJoin sets the API server address and the flags of kubeadm join from the --config file.
-func (r *run) configureJoin() error {
+func (r *invocation) configureJoin() error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
 		return err
 	}
 	j := file.Join
 	if j == nil {
-		return fmt.Errorf("no JoinConfiguration found in config file %q", r.text("config"))
+		return fmt.Errorf("no JoinConfiguration found in config file %q", r.stringFlag("config"))
 	}
 	if token := j.Discovery.BootstrapToken; token != nil {
-		r.words = []string{token.APIServerEndpoint}
-		r.set("token", token.Token)
-		r.add("discovery-token-ca-cert-hash", token.CACertHashes)
+		r.operands = []string{token.APIServerEndpoint}
+		r.setFlagFromConfig("token", token.Token)
+		r.appendToFlag("discovery-token-ca-cert-hash", token.CACertHashes)
 		if token.UnsafeSkipCAVerification {
-			r.set("discovery-token-unsafe-skip-ca-verification", "true")
+			r.setFlagFromConfig("discovery-token-unsafe-skip-ca-verification", "true")
 		}
 	}
 	if j.ControlPlane != nil {
-		r.set("control-plane", "true")
-		r.set("certificate-key", j.ControlPlane.CertificateKey)
+		r.setFlagFromConfig("control-plane", "true")
+		r.setFlagFromConfig("certificate-key", j.ControlPlane.CertificateKey)
 	}
 	if j.DryRun {
-		r.set("dry-run", "true")
+		r.setFlagFromConfig("dry-run", "true")
 	}
-	r.add("ignore-preflight-errors", j.NodeRegistration.IgnorePreflightErrors)
+	r.appendToFlag("ignore-preflight-errors", j.NodeRegistration.IgnorePreflightErrors)
 	return nil
 }
 
 // configureUpgrade sets the flags of upgrade apply or upgrade node from the --config file. Up to v1.30, that file could
 // be a ClusterConfiguration, which replaces the one stored in the cluster.
-func (r *run) configureUpgrade(command string) error {
+func (r *invocation) configureUpgrade(command string) error {
 	file, err := r.readConfig()
 	if err != nil || file == nil {
 		return err
 	}
 	if file.Upgrade == nil && file.Cluster != nil && command == "apply" && r.version.Minor < 31 {
-		r.given = file.Cluster
-		if len(r.words) == 0 && r.given.KubernetesVersion != "" {
-			r.words = []string{r.given.KubernetesVersion}
+		r.configOverride = file.Cluster
+		if len(r.operands) == 0 && r.configOverride.KubernetesVersion != "" {
+			r.operands = []string{r.configOverride.KubernetesVersion}
 		}
-		if r.given.KubernetesVersion == "" && len(r.words) == 1 {
-			r.given.KubernetesVersion = r.words[0]
+		if r.configOverride.KubernetesVersion == "" && len(r.operands) == 1 {
+			r.configOverride.KubernetesVersion = r.operands[0]
 		}
-		r.given.Complete(r.version)
+		r.configOverride.Complete(r.version)
 		return nil
 	}
 	if file.Upgrade == nil {
-		return fmt.Errorf("no UpgradeConfiguration found in config file %q", r.text("config"))
+		return fmt.Errorf("no UpgradeConfiguration found in config file %q", r.stringFlag("config"))
 	}
 	step := file.Upgrade.Apply
 	if command == "node" {
 		step = file.Upgrade.Node
 	}
-	if step.KubernetesVersion != "" && len(r.words) == 0 && command == "apply" {
-		r.words = []string{step.KubernetesVersion}
+	if step.KubernetesVersion != "" && len(r.operands) == 0 && command == "apply" {
+		r.operands = []string{step.KubernetesVersion}
 	}
 	switches := map[string]*bool{"dry-run": step.DryRun, "force": step.ForceUpgrade, "etcd-upgrade": step.EtcdUpgrade,
 		"certificate-renewal": step.CertificateRenewal}
 	for flag, value := range switches { // any order: each iteration sets a different flag
 		if value != nil {
-			r.set(flag, fmt.Sprint(*value))
+			r.setFlagFromConfig(flag, fmt.Sprint(*value))
 		}
 	}
-	r.add("ignore-preflight-errors", step.IgnorePreflightErrors)
+	r.appendToFlag("ignore-preflight-errors", step.IgnorePreflightErrors)
 	return nil
 }
 
 // printDefaults implements kubeadm config print init-defaults and join-defaults.
-func (r *run) printDefaults() error {
-	if len(r.words) != 1 {
+func (r *invocation) printDefaults() error {
+	if len(r.operands) != 1 {
 		return errors.New("missing subcommand; \"kubeadm config print\" is not meant to be run on its own")
 	}
 	if strings.HasPrefix(config.Version(r.version), "v1alpha") {
 		return errors.New("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	}
-	switch r.words[0] {
+	switch r.operands[0] {
 	case "init-defaults":
 		i := &config.Init{LocalAPIEndpoint: config.Endpoint{AdvertiseAddress: "1.2.3.4"},
-			NodeRegistration: config.Node{Name: "node"}}
+			NodeRegistration: config.NodeRegistration{Name: "node"}}
 		i.Complete(r.version)
 		r.Printf("%s---\n%s", config.YAML(i), config.YAML(config.Default(r.version, api.ReleaseOf(r.version.Minor))))
 	case "join-defaults":
 		j := &config.Join{Discovery: config.Discovery{BootstrapToken: &config.BootstrapToken{Token: config.PlaceholderToken,
 			APIServerEndpoint: "kube-apiserver:6443", UnsafeSkipCAVerification: true}},
-			NodeRegistration: config.Node{Name: r.node}}
+			NodeRegistration: config.NodeRegistration{Name: r.node}}
 		j.Complete(r.version)
 		r.Printf("%s", config.YAML(j))
 	default:
-		return fmt.Errorf("ksim prints init-defaults and join-defaults, not %s", r.words[0])
+		return fmt.Errorf("ksim prints init-defaults and join-defaults, not %s", r.operands[0])
 	}
 	return nil
 }
 
 // validateConfig implements kubeadm config validate, which exists since v1.26.
-func (r *run) validateConfig() error {
-	if r.text("config") == "" {
+func (r *invocation) validateConfig() error {
+	if r.stringFlag("config") == "" {
 		return errors.New("the --config flag is mandatory")
 	}
-	if _, err := r.readFile(r.text("config"), true); err != nil {
+	if _, err := r.readConfigFile(r.stringFlag("config"), true); err != nil {
 		return err
 	}
 	r.Printf("ok\n")
@@ -204,11 +204,11 @@ func (r *run) validateConfig() error {
 }
 
 // migrateConfig implements kubeadm config migrate, which rewrites a file in this kubeadm's configuration version.
-func (r *run) migrateConfig() error {
-	if r.text("old-config") == "" {
+func (r *invocation) migrateConfig() error {
+	if r.stringFlag("old-config") == "" {
 		return errors.New("the --old-config flag is mandatory")
 	}
-	file, err := r.readFile(r.text("old-config"), true)
+	file, err := r.readConfigFile(r.stringFlag("old-config"), true)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (r *run) migrateConfig() error {
 			i = &config.Init{}
 		}
 		if c == nil {
-			c = &config.Cluster{KubernetesVersion: r.version.Version()}
+			c = &config.ClusterConfiguration{KubernetesVersion: r.version.Version()}
 		}
 		i.Complete(r.version)
 		c.Complete(r.version)
@@ -230,7 +230,7 @@ func (r *run) migrateConfig() error {
 		documents = append(documents, config.YAML(file.Join))
 	}
 	text := strings.Join(documents, "---\n")
-	if to := r.text("new-config"); to != "" {
+	if to := r.stringFlag("new-config"); to != "" {
 		return r.writeFile(r.Env.Path(to), text)
 	}
 	r.Printf("%s", text)

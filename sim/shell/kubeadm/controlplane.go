@@ -21,33 +21,33 @@ import (
 // Models what join and reset do to control plane nodes (cmd/kubeadm/app/cmd/phases/join, reset,
 // phases/copycerts, v1.36): certificates from the cluster, the etcd member, manifests, the node's labels.
 
-const etcdData = phases.EtcdDataDir
+const etcdDataDir = phases.EtcdDataDir
 
 // prepareControlPlane implements the control-plane-prepare phase: it fetches the certificates and writes all manifests
 // except etcd's.
-func (r *run) prepareControlPlane(n *phases.Node) (err error) {
+func (r *invocation) prepareControlPlane(n *phases.Node) (err error) {
 	if !r.mayBeControlPlane() {
 		return errors.New("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
 	}
-	if n.Cluster, err = r.configuration(); err != nil {
-		return r.in("preflight", joinPhases, err)
+	if n.Cluster, err = r.clusterConfiguration(); err != nil {
+		return r.wrapPhaseSince("preflight", joinPhasesSince, err)
 	}
 	disk := r.Env.Machine.Disk()
-	if key := r.text("certificate-key"); key != "" {
-		if err := r.download(n.Cluster, key); err != nil {
-			return r.in("control-plane-prepare/download-certs", joinPhases, err)
+	if key := r.stringFlag("certificate-key"); key != "" {
+		if err := r.downloadCerts(n.Cluster, key); err != nil {
+			return r.wrapPhaseSince("control-plane-prepare/download-certs", joinPhasesSince, err)
 		}
 	} else if !disk.Exists(pki.Dir + "ca.crt") {
-		return r.in("preflight", joinPhases, errors.New("\n\nOne or more conditions for hosting a new control plane "+
+		return r.wrapPhaseSince("preflight", joinPhasesSince, errors.New("\n\nOne or more conditions for hosting a new control plane "+
 			"instance is not satisfied.\n\n[failure loading certificate for CA: couldn't load the certificate file "+
 			"/etc/kubernetes/pki/ca.crt: open /etc/kubernetes/pki/ca.crt: no such file or directory]"))
 	}
 	r.Printf("[certs] Using certificateDir folder \"/etc/kubernetes/pki\"\n")
-	if err := n.Certificates(""); err != nil {
-		return r.in("control-plane-prepare/certs", joinPhases, err)
+	if err := n.WriteCertificates(""); err != nil {
+		return r.wrapPhaseSince("control-plane-prepare/certs", joinPhasesSince, err)
 	}
 	r.Printf("[kubeconfig] Generating kubeconfig files\n[kubeconfig] Using kubeconfig folder \"/etc/kubernetes\"\n")
-	if err := n.Kubeconfigs(""); err != nil {
+	if err := n.WriteKubeconfigs(""); err != nil {
 		return err
 	}
 	r.Printf("[control-plane] Using manifest folder \"/etc/kubernetes/manifests\"\n")
@@ -63,14 +63,14 @@ func (r *run) prepareControlPlane(n *phases.Node) (err error) {
 	}
 	r.Printf("[check-etcd] Checking that the etcd cluster is healthy\n")
 	if err := r.checkEtcd(); err != nil {
-		return r.in("check-etcd", joinPhases, err)
+		return r.wrapPhaseSince("check-etcd", joinPhasesSince, err)
 	}
 	return nil
 }
 
 // checkEtcd requires a response from every member that etcd lists, even one whose machine is permanently gone
 // (CheckLocalEtcdClusterStatus in phases/etcd/local.go, v1.36).
-func (r *run) checkEtcd() error {
+func (r *invocation) checkEtcd() error {
 	members, err := r.etcdClient()
 	if err != nil {
 		return err
@@ -83,10 +83,10 @@ func (r *run) checkEtcd() error {
 
 // etcdClient returns a client for all members of a stacked etcd, discovering them through their static pods
 // (NewFromCluster).
-func (r *run) etcdClient() (*etcd.Client, error) {
+func (r *invocation) etcdClient() (*etcd.Client, error) {
 	var found []string
 	var err error
-	if !r.until(etcdWithin, pollEvery, func() bool {
+	if !r.pollUntil(etcdDiscoveryTimeout, apiRetryInterval, func() bool {
 		var pods []*corev1.Pod
 		pods, _, err = api.ListObjects[*corev1.Pod](r.proc, r.client, metav1.NamespaceSystem, api.ListOptions{})
 		for _, p := range pods {
@@ -96,7 +96,7 @@ func (r *run) etcdClient() (*etcd.Client, error) {
 		}
 		return len(found) > 0
 	}) {
-		return nil, fmt.Errorf("could not retrieve the list of etcd endpoints: %w", cmp.Or(err, errCondition))
+		return nil, fmt.Errorf("could not retrieve the list of etcd endpoints: %w", cmp.Or(err, errWaitTimeout))
 	}
 	client, err := etcd.New(r.process, r.proc, r.version, found)
 	if err != nil {
@@ -106,9 +106,9 @@ func (r *run) etcdClient() (*etcd.Client, error) {
 }
 
 // etcdDiscoveryTimeout is how long kubeadm waits to find etcd's pods (EtcdAPICall in constants.go, v1.36).
-const etcdWithin = 2 * time.Minute
+const etcdDiscoveryTimeout = 2 * time.Minute
 
-const joinedControlPlane = `
+const controlPlaneJoinedMessage = `
 This node has joined the cluster and a new control plane instance was created:
 
 * Certificate signing request was sent to apiserver and approval was received.
@@ -129,7 +129,7 @@ Run 'kubectl get nodes' to see this node join the cluster.
 
 // joinEtcd implements the etcd-join phase, which adds this machine's member to etcd. In releases that use learner mode,
 // the member is promoted once it has caught up (CreateStackedEtcdStaticPodManifestFile).
-func (r *run) joinEtcd(n *phases.Node) error {
+func (r *invocation) joinEtcd(n *phases.Node) error {
 	if n.Cluster.Etcd.External != nil {
 		return nil
 	}
@@ -138,12 +138,12 @@ func (r *run) joinEtcd(n *phases.Node) error {
 		if r.version.KubeletLocalAPIServer {
 			phase = "etcd-join"
 		}
-		return r.in(phase, joinPhases, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
+		return r.wrapPhaseSince(phase, joinPhasesSince, fmt.Errorf("error creating local etcd static pod manifest file: %w", err))
 	}
 	return nil
 }
 
-func (r *run) addMember(n *phases.Node) error {
+func (r *invocation) addMember(n *phases.Node) error {
 	learner, said := n.Cluster.FeatureGates["EtcdLearnerMode"]
 	if !said {
 		learner = r.version.EtcdLearnerJoin
@@ -179,14 +179,14 @@ func (r *run) addMember(n *phases.Node) error {
 
 // markControlPlane labels and taints a joining control plane node (phases/markcontrolplane) and prints the success
 // message.
-func (r *run) markControlPlane(n *phases.Node) error {
+func (r *invocation) markControlPlane(n *phases.Node) error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
 	if err := r.markNode(); err != nil {
 		return err
 	}
-	text := joinedControlPlane
+	text := controlPlaneJoinedMessage
 	if n.Cluster.Etcd.External != nil {
 		text = strings.Replace(text, "* A new etcd member was added to the local/stacked etcd cluster.\n", "", 1)
 	}
@@ -195,62 +195,62 @@ func (r *run) markControlPlane(n *phases.Node) error {
 }
 
 // markNode applies this release's control plane labels and taints to the machine's Node.
-func (r *run) markNode() error {
-	r.tellMark()
-	return r.patchNode(r.node, types.StrategicMergePatchType, json.RawMessage(r.here().Mark()))
+func (r *invocation) markNode() error {
+	r.logMarking()
+	return r.patchNode(r.node, types.StrategicMergePatchType, json.RawMessage(r.localNode().MarkControlPlanePatch()))
 }
 
 // patchNode patches a Node, retrying for up to a minute (apiclient.PatchNode).
-func (r *run) patchNode(name string, kind types.PatchType, change any) error {
+func (r *invocation) patchNode(name string, kind types.PatchType, change any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {
 		return err
 	}
-	r.until(time.Minute, pollEvery, func() bool {
+	r.pollUntil(time.Minute, apiRetryInterval, func() bool {
 		_, err = r.client.Do(r.proc, &api.Request{Verb: api.Patch, Resource: api.Nodes, Name: name, Patch: patch,
-			PatchType: kind, Within: requestWithin})
+			PatchType: kind, Timeout: requestTimeout})
 		return err == nil
 	})
 	return err
 }
 
 // markControlPlanePhase implements the mark-control-plane phase.
-func (i *initialization) mark() error {
-	if i.dry {
-		i.tellMark()
+func (i *initialization) markControlPlanePhase() error {
+	if i.dryRun {
+		i.logMarking()
 		return nil
 	}
 	return i.markNode()
 }
 
 // logMarking prints the labels and taints that the node is about to get.
-func (r *run) tellMark() {
+func (r *invocation) logMarking() {
 	tag := "mark-control-plane"
 	role := "control-plane"
-	labels := r.here().Labels()
-	if r.version.Minor < worded {
+	labels := r.localNode().Labels()
+	if r.version.Minor < initPhasesSince {
 		tag, role = "markmaster", "master"
 	}
-	var said string
+	var labelText string
 	switch {
 	case r.version.Minor < 20:
-		said = fmt.Sprintf(" \"%s=''\"", labels[0])
+		labelText = fmt.Sprintf(" \"%s=''\"", labels[0])
 	case r.version.Minor == 20:
-		said = "s \"node-role.kubernetes.io/master=''\" and \"node-role.kubernetes.io/control-plane='' (deprecated)\""
+		labelText = "s \"node-role.kubernetes.io/master=''\" and \"node-role.kubernetes.io/control-plane='' (deprecated)\""
 	default:
-		said = fmt.Sprintf("s: %v", labels)
+		labelText = fmt.Sprintf("s: %v", labels)
 	}
 	var taints []string
 	for _, key := range r.version.ControlPlaneTaints {
 		taints = append(taints, key+":NoSchedule")
 	}
 	r.Printf("[%s] Marking the node %s as %s by adding the label%s\n[%[1]s] Marking the node %[2]s as %[3]s by adding "+
-		"the taints %[5]v\n", tag, r.node, role, said, taints)
+		"the taints %[5]v\n", tag, r.node, role, labelText, taints)
 }
 
 // leaveEtcd removes this machine's member from etcd, unless it is the last one. Up to v1.18, kubeadm tries for 50s to
 // remove the last member as well, which etcd refuses.
-func (r *run) leaveEtcd() error {
+func (r *invocation) leaveEtcd() error {
 	client, err := r.etcdClient()
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 // really run, and the other steps are only printed. Leaves out: the full text of the requests that would be sent.
 
 // showManifests prints the manifests that would be written (dryrunutil.PrintDryRunFiles).
-func (r *run) showManifests(pods []*phases.StaticPod) {
+func (r *invocation) showManifests(pods []*phases.StaticPod) {
 	for _, pod := range pods {
 		r.Printf("[dryrun] Would write file %q with content:\n", pod.Path())
 		for line := range strings.Lines(string(pod.Manifest().Text())) {
@@ -20,10 +20,10 @@ func (r *run) showManifests(pods []*phases.StaticPod) {
 }
 
 // dryRunReset prints what kubeadm reset would do.
-func (r *run) dryReset(dirs, files []string) {
+func (r *invocation) dryRunReset(dirs, files []string) {
 	if r.Env.Machine.Disk().Exists(manifestDir + "etcd.yaml") {
 		r.Printf("[dryrun] Would remove the etcd member on this node from the etcd cluster\n[dryrun] Would delete contents "+
-			"of the etcd data directory: %v\n", etcdData)
+			"of the etcd data directory: %v\n", etcdDataDir)
 	}
 	r.Printf("[dryrun] Would stop the kubelet service\n[dryrun] Would unmount mounted directories in "+
 		"\"/var/lib/kubelet\"\n[dryrun] Would remove Kubernetes-managed containers\n[dryrun] Would delete contents of "+
@@ -31,37 +31,37 @@ func (r *run) dryReset(dirs, files []string) {
 }
 
 // dryRunJoin prints what kubeadm join would do after discovering the cluster.
-func (r *run) dryJoin(control bool) error {
+func (r *invocation) dryRunJoin(control bool) error {
 	if control {
-		cluster, err := r.configuration()
+		cluster, err := r.clusterConfiguration()
 		if err != nil {
 			return err
 		}
-		r.showManifests(r.onNode(cluster, r.version).Pods())
+		r.showManifests(r.phaseNode(cluster, r.version).Pods())
 	}
 	r.Printf("[kubelet-start] Would stop the kubelet\n[kubelet-start] Writing kubelet configuration to file %q\n"+
 		"[kubelet-start] Would start the kubelet\n[kubelet-wait] Would wait for the kubelet to be bootstrapped\n",
 		kubeletConfigFile)
 	if control {
 		r.Printf("[control-plane-join] Would ensure that %q directory is present\n[control-plane-join] Would mark node %s "+
-			"as a control-plane\n", etcdData, r.node)
+			"as a control-plane\n", etcdDataDir, r.node)
 	}
 	return nil
 }
 
 // dryRunStaticPods prints what an upgrade of this machine's control plane would do.
-func (u *upgrade) dryControl() error {
-	cluster, err := u.configuration()
+func (u *upgrade) dryRunStaticPods() error {
+	cluster, err := u.clusterConfiguration()
 	if err != nil {
 		return err
 	}
 	u.Printf("[dryrun] Would upgrade your static Pod-hosted control plane to version %q\n", u.target.Version())
-	u.showManifests(u.onNode(cluster, u.target).Pods())
+	u.showManifests(u.phaseNode(cluster, u.target).Pods())
 	return nil
 }
 
 // dryRunPostUpgrade prints the cluster-wide steps that would follow the control plane upgrade.
-func (u *upgrade) dryFinish() {
+func (u *upgrade) dryRunPostUpgrade() {
 	u.Printf("[dryrun] Would upload the kubeadm ClusterConfiguration to a ConfigMap\n[dryrun] Would upload the kubelet " +
 		"configuration to a ConfigMap\n[dryrun] Would write the CRISocket annotation for the control-plane node\n[dryrun] " +
 		"Would configure bootstrap token and cluster-info RBAC rules\n[upgrade/successful] Finished dryrunning " +

@@ -15,7 +15,7 @@ import (
 )
 
 // isConnectionError reports whether err is a transport error rather than a response from the API server.
-func isConnection(err error) bool {
+func isConnectionError(err error) bool {
 	var status *apierrors.StatusError
 	return err != nil && !errors.As(err, &status)
 }
@@ -26,56 +26,56 @@ func (u *upgrade) checkHealth() error {
 	if err := u.checkDNS(); err != nil {
 		return err
 	}
-	nodes, err := u.nodes()
+	nodes, err := u.listNodes()
 	if err != nil {
 		err = fmt.Errorf("couldn't list control-planes in cluster: %w", err)
 	}
-	var checks []check
+	var checks []checkResult
 	if u.version.Minor >= 25 {
 		// Up to v1.29 the result of deleting the Job overwrote the result of the check.
-		if err := u.runJob(nodes); u.version.Minor >= 30 {
-			checks = append(checks, check{"CreateJob", err})
+		if err := u.runHealthCheckJob(nodes); u.version.Minor >= 30 {
+			checks = append(checks, checkResult{"CreateJob", err})
 		}
 	}
 	var notReady []string
 	for _, n := range nodes {
 		if slices.ContainsFunc(u.version.ControlPlaneLabels, func(key string) bool { _, ok := n.Labels[key]; return ok }) &&
-			!ready(n) {
+			!isNodeReady(n) {
 			notReady = append(notReady, n.Name)
 		}
 	}
 	if len(notReady) > 0 {
 		err = fmt.Errorf("there are NotReady control-planes in the cluster: %v", notReady)
 	}
-	checks = append(checks, check{"ControlPlaneNodesReady", err})
+	checks = append(checks, checkResult{"ControlPlaneNodesReady", err})
 	var missing []string
-	for _, component := range controlPlane {
+	for _, component := range controlPlaneComponents {
 		if path := manifestDir + component + ".yaml"; !u.Env.Machine.Disk().Exists(path) {
 			missing = append(missing, path)
 		}
 	}
-	manifests := check{name: "StaticPodManifest"}
+	manifests := checkResult{name: "StaticPodManifest"}
 	if len(missing) > 0 {
 		manifests.err = fmt.Errorf("manifest files not found: %v", missing)
 	}
-	err = u.judgeChecks(append(checks, manifests))
-	if err != nil && u.version.Minor < phased {
+	err = u.reportChecks(append(checks, manifests))
+	if err != nil && u.version.Minor < upgradePhasesSince {
 		return fmt.Errorf("[upgrade/health] FATAL: %w", err)
 	}
 	return err
 }
 
-func ready(n *corev1.Node) bool {
+func isNodeReady(n *corev1.Node) bool {
 	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
 }
 
 // healthCheckJobPrefix is the name prefix of the health check Job (phases/upgrade/health.go).
-const jobName = "upgrade-health-check"
+const healthCheckJobPrefix = "upgrade-health-check"
 
 // runHealthCheckJob verifies that a Job can run to completion in the cluster.
-func (u *upgrade) runJob(nodes []*corev1.Node) error {
+func (u *upgrade) runHealthCheckJob(nodes []*corev1.Node) error {
 	jobWithin := 15 * time.Second
 	if u.version.Minor >= 36 { // upstream raised the timeout in kubernetes/kubernetes#136273
 		jobWithin = time.Minute
@@ -89,7 +89,7 @@ func (u *upgrade) runJob(nodes []*corev1.Node) error {
 	if u.version.Minor <= 25 {
 		role = api.LabelMaster
 	}
-	name := fmt.Sprintf("%s-%d", jobName, u.Env.Machine.Clock().Now().UnixMilli())
+	name := fmt.Sprintf("%s-%d", healthCheckJobPrefix, u.Env.Machine.Clock().Now().UnixMilli())
 	none := int32(0)
 	seconds := int32(jobWithin/time.Second) + 5
 	deadline := int64(jobWithin/time.Second) + 5 // the timeout plus a safety margin
@@ -98,19 +98,19 @@ func (u *upgrade) runJob(nodes []*corev1.Node) error {
 		BackoffLimit: &none, TTLSecondsAfterFinished: &seconds, ActiveDeadlineSeconds: &deadline,
 		Template: corev1.PodTemplateSpec{
 			// pause -v prints its version and exits
-			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"container.ksim.dev/" + jobName: "runs=100ms exits=0"}},
+			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"container.ksim.dev/" + healthCheckJobPrefix: "runs=100ms exits=0"}},
 			Spec: corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever,
 				Tolerations: []corev1.Toleration{{Key: role, Effect: corev1.TaintEffectNoSchedule}},
-				Containers: []corev1.Container{{Name: jobName, Image: "registry.k8s.io/pause:" + u.target.Pause,
+				Containers: []corev1.Container{{Name: healthCheckJobPrefix, Image: "registry.k8s.io/pause:" + u.target.Pause,
 					Args: []string{"-v"}}}}}}}
 	var last error
-	if !u.until(jobWithin, time.Second, func() bool {
+	if !u.pollUntil(jobWithin, time.Second, func() bool {
 		_, last = api.CreateObject(u.proc, u.client, job.DeepCopy())
 		return last == nil
 	}) {
 		return fmt.Errorf("could not create Job %q in the namespace %q: %w", name, metav1.NamespaceSystem, last)
 	}
-	if !u.until(jobWithin, time.Second, func() bool {
+	if !u.pollUntil(jobWithin, time.Second, func() bool {
 		now, err := api.GetObject[*batchv1.Job](u.proc, u.client, metav1.NamespaceSystem, name)
 		if err != nil {
 			last = err

@@ -20,12 +20,12 @@ import (
 
 // initialization is the state of one run of kubeadm init, or of one of its phases.
 type initialization struct {
-	*run
-	release *api.Release    // the Kubernetes release of the new cluster
-	cluster *config.Cluster // the new cluster's configuration
-	token   string          // the bootstrap token with which nodes join
-	key     string          // the certificate key for joining control plane nodes; "" if certificates are not uploaded
-	dry     bool
+	*invocation
+	release        *api.Release                 // the Kubernetes release of the new cluster
+	cluster        *config.ClusterConfiguration // the new cluster's configuration
+	token          string                       // the bootstrap token with which nodes join
+	certificateKey string                       // the certificate key for joining control plane nodes; "" if certificates are not uploaded
+	dryRun         bool
 }
 
 // phase is a step of kubeadm init. Its name is the one used by --skip-phases.
@@ -37,8 +37,8 @@ type phase struct {
 // initPhases returns the phases of kubeadm init for a minor release, in order.
 func initPhases(minor int) []phase {
 	kubelet := phase{"kubelet-start", (*initialization).startKubelet}
-	certificates := []phase{{"certs", (*initialization).certificates}, {"kubeconfig", (*initialization).kubeconfigs}}
-	components, etcd := phase{"control-plane", (*initialization).components}, phase{"etcd", (*initialization).localEtcd}
+	certificates := []phase{{"certs", (*initialization).certsPhase}, {"kubeconfig", (*initialization).kubeconfigPhase}}
+	components, etcd := phase{"control-plane", (*initialization).controlPlanePhase}, phase{"etcd", (*initialization).etcdPhase}
 	list := []phase{{"preflight", (*initialization).preflight}}
 	switch {
 	case minor < 19:
@@ -48,24 +48,24 @@ func initPhases(minor int) []phase {
 	default:
 		list = append(append(list, certificates...), etcd, components, kubelet)
 	}
-	list = append(list, phase{"wait-control-plane", (*initialization).wait},
-		phase{"upload-config", (*initialization).uploadConfig})
+	list = append(list, phase{"wait-control-plane", (*initialization).waitControlPlanePhase},
+		phase{"upload-config", (*initialization).uploadConfigPhase})
 	if minor >= 14 {
-		list = append(list, phase{"upload-certs", (*initialization).uploadCertificates})
+		list = append(list, phase{"upload-certs", (*initialization).uploadCertsPhase})
 	}
-	list = append(list, phase{"mark-control-plane", (*initialization).mark},
-		phase{"bootstrap-token", (*initialization).bootstrapToken})
+	list = append(list, phase{"mark-control-plane", (*initialization).markControlPlanePhase},
+		phase{"bootstrap-token", (*initialization).bootstrapTokenPhase})
 	if minor >= 17 {
 		list = append(list, phase{"kubelet-finalize", (*initialization).finalizeKubelet})
 	}
 	return append(list, phase{"addon", (*initialization).installAddons},
-		phase{"show-join-command", (*initialization).done})
+		phase{"show-join-command", (*initialization).showJoinCommandPhase})
 }
 
 // initialize implements kubeadm init.
-func (r *run) initialize() error {
-	if len(r.words) > 0 {
-		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.words[0])
+func (r *invocation) initialize() error {
+	if len(r.operands) > 0 {
+		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.operands[0])
 	}
 	i, err := r.newInitialization()
 	if err != nil {
@@ -95,7 +95,7 @@ func (r *run) initialize() error {
 			continue
 		}
 		if err := p.run(i); err != nil {
-			var known *failure
+			var known *statusError
 			if errors.As(err, &known) && r.version.Minor < 13 {
 				return err
 			}
@@ -106,7 +106,7 @@ func (r *run) initialize() error {
 }
 
 // subphasesOf returns the subphases of a phase that can be run individually (cmd/kubeadm/app/cmd/phases/init, v1.36).
-func partsOf(phase string) []string {
+func subphasesOf(phase string) []string {
 	switch phase {
 	case "control-plane":
 		return []string{"apiserver", "controller-manager", "scheduler"}
@@ -116,7 +116,7 @@ func partsOf(phase string) []string {
 	return nil
 }
 
-func orOneOf(parts []string) string {
+func subphaseHint(parts []string) string {
 	if len(parts) == 0 {
 		return ""
 	}
@@ -124,7 +124,7 @@ func orOneOf(parts []string) string {
 }
 
 // runSinglePhase implements kubeadm init phase NAME [SUBPHASE]. The machine may already belong to a cluster.
-func (r *run) onePhase(name string, parts []string) error {
+func (r *invocation) runSinglePhase(name string, parts []string) error {
 	i, err := r.newInitialization()
 	if err != nil {
 		return err
@@ -133,13 +133,13 @@ func (r *run) onePhase(name string, parts []string) error {
 		if err := r.connect(adminConf); err != nil {
 			return err
 		}
-		if stored, err := r.configuration(); err == nil && r.text("config") == "" {
+		if stored, err := r.clusterConfiguration(); err == nil && r.stringFlag("config") == "" {
 			i.cluster = stored
 		}
 	}
 	all := len(parts) == 0 || len(parts) == 1 && (parts[0] == "all" || name == "etcd" && parts[0] == "local")
-	if len(parts) == 1 && slices.Contains(partsOf(name), parts[0]) {
-		i.only, all = parts[0], true
+	if len(parts) == 1 && slices.Contains(subphasesOf(name), parts[0]) {
+		i.subphase, all = parts[0], true
 	}
 	phases := initPhases(r.version.Minor)
 	at := slices.IndexFunc(phases, func(p phase) bool { return p.name == name })
@@ -147,7 +147,7 @@ func (r *run) onePhase(name string, parts []string) error {
 	case at < 0 || name == "show-join-command" && r.version.Minor < 26:
 		return fmt.Errorf("unknown command %q for \"kubeadm init phase\"", name)
 	case !all:
-		return fmt.Errorf("ksim runs all of this phase (kubeadm init phase %s all)%s", name, orOneOf(partsOf(name)))
+		return fmt.Errorf("ksim runs all of this phase (kubeadm init phase %s all)%s", name, subphaseHint(subphasesOf(name)))
 	}
 	if err := phases[at].run(i); err != nil {
 		return wrapPhase(name, err)
@@ -157,7 +157,7 @@ func (r *run) onePhase(name string, parts []string) error {
 
 // wrapPhase prefixes an error with the name of the phase that failed (cmd/phases/workflow/runner.go).
 func wrapPhase(name string, err error) error {
-	var known *failure
+	var known *statusError
 	if errors.As(err, &known) { // as upstream, wrapping drops the error's specific exit status
 		err = known.error
 	}
@@ -166,7 +166,7 @@ func wrapPhase(name string, err error) error {
 
 // wrapPhaseSince is like wrapPhase, but leaves err unchanged before the minor release in which the command gained
 // phases.
-func (r *run) in(phase string, since int, err error) error {
+func (r *invocation) wrapPhaseSince(phase string, since int, err error) error {
 	if err == nil || r.version.Minor < since {
 		return err
 	}
@@ -174,13 +174,13 @@ func (r *run) in(phase string, since int, err error) error {
 }
 
 // newInitialization builds the state of kubeadm init from the flags and the configuration file.
-func (r *run) newInitialization() (*initialization, error) {
+func (r *invocation) newInitialization() (*initialization, error) {
 	if !r.mayBeControlPlane() {
 		return nil, errors.New("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
 	}
-	i := &initialization{run: r, dry: r.is("dry-run"), cluster: &config.Cluster{}, token: r.text("token"),
-		key: r.text("certificate-key")}
-	if err := r.configure(i); err != nil {
+	i := &initialization{invocation: r, dryRun: r.boolFlag("dry-run"), cluster: &config.ClusterConfiguration{}, token: r.stringFlag("token"),
+		certificateKey: r.stringFlag("certificate-key")}
+	if err := r.configureInit(i); err != nil {
 		return nil, err
 	}
 	flags := map[string]*string{"control-plane-endpoint": &i.cluster.ControlPlaneEndpoint,
@@ -189,7 +189,7 @@ func (r *run) newInitialization() (*initialization, error) {
 		"image-repository": &i.cluster.ImageRepository}
 	for name, field := range flags { // any order: each iteration sets a different field
 		if r.flags.Changed(name) {
-			*field = r.text(name)
+			*field = r.stringFlag(name)
 		}
 	}
 	if err := i.chooseRelease(); err != nil {
@@ -201,9 +201,9 @@ func (r *run) newInitialization() (*initialization, error) {
 	i.cluster.KubernetesVersion = i.release.Version()
 	i.cluster.Complete(r.version)
 	if i.token == "" {
-		i.token = r.here().NewToken()
+		i.token = r.localNode().NewToken()
 	} else if !validToken(i.token) {
-		return nil, fmt.Errorf("the bootstrap token %q was not of the form %q", i.token, tokenForm)
+		return nil, fmt.Errorf("the bootstrap token %q was not of the form %q", i.token, tokenPattern)
 	}
 	return i, nil
 }
@@ -214,13 +214,13 @@ func (i *initialization) chooseRelease() error {
 	if given == "" || strings.HasPrefix(given, "stable") {
 		i.release = i.version
 		if i.version.Minor < api.NewestMinor && i.version.Minor >= 13 {
-			i.tell('I', "version.go", "remote version is much newer: %s; falling back to: stable-1.%d",
+			i.klog('I', "version.go", "remote version is much newer: %s; falling back to: stable-1.%d",
 				api.ReleaseOf(api.NewestMinor).Version(), i.version.Minor)
 		}
 		return nil
 	}
 	var err error
-	if i.release, err = semantic(given); err != nil {
+	if i.release, err = parseFullVersion(given); err != nil {
 		return err
 	}
 	if i.release.Minor < i.version.Minor-1 {
@@ -231,25 +231,25 @@ func (i *initialization) chooseRelease() error {
 }
 
 // advertiseAddress returns the address of this machine's API server.
-func (i *initialization) address() string {
-	if given := i.text("apiserver-advertise-address"); given != "" {
+func (i *initialization) advertiseAddress() string {
+	if given := i.stringFlag("apiserver-advertise-address"); given != "" {
 		return given
 	}
 	return i.Env.Machine.IP()
 }
 
 // serverURL returns the API server URL for the kubeconfig files of administrators and nodes.
-func (i *initialization) server() string {
+func (i *initialization) serverURL() string {
 	if i.cluster.ControlPlaneEndpoint != "" {
 		return "https://" + i.cluster.ControlPlaneEndpoint
 	}
-	return "https://" + i.address() + ":6443"
+	return "https://" + i.advertiseAddress() + ":6443"
 }
 
 // waitControlPlanePhase implements the wait-control-plane phase.
-func (i *initialization) wait() error {
+func (i *initialization) waitControlPlanePhase() error {
 	const dir = "/etc/kubernetes/manifests"
-	if i.dry {
+	if i.dryRun {
 		return i.showFiles()
 	}
 	began := i.proc.Now()
@@ -268,7 +268,7 @@ func (i *initialization) wait() error {
 		}
 		i.Printf("[wait-control-plane] Waiting for the kubelet to boot up the control plane as static Pods from directory "+
 			"%q\n[kubelet-check] Waiting for a healthy kubelet%s. This can take up to 4m0s\n", dir, at)
-		i.until(4*time.Minute, pollEvery, func() bool { return i.listens(10250) })
+		i.pollUntil(4*time.Minute, apiRetryInterval, func() bool { return i.isPortInUse(10250) })
 		i.Printf("[kubelet-check] The kubelet is healthy after %v\n", elapsed())
 	}
 	if err := i.connect(adminConf); err != nil {
@@ -288,7 +288,7 @@ func (i *initialization) wait() error {
 // well.
 func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 	healthy := func() bool {
-		_, err := i.client.Do(i.proc, &api.Request{Verb: api.Get, Path: "/healthz", Within: requestWithin})
+		_, err := i.client.Do(i.proc, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: requestTimeout})
 		return err == nil
 	}
 	switch {
@@ -296,21 +296,21 @@ func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 		i.Printf("[control-plane-check] Waiting for healthy control plane components. This can take up to 4m0s\n"+
 			"[control-plane-check] Checking kube-apiserver at https://%s:6443/livez\n[control-plane-check] Checking "+
 			"kube-controller-manager at https://127.0.0.1:10257/healthz\n[control-plane-check] Checking kube-scheduler at "+
-			"https://127.0.0.1:10259/livez\n", i.address())
+			"https://127.0.0.1:10259/livez\n", i.advertiseAddress())
 	case i.version.Minor >= 30:
 		i.Printf("[api-check] Waiting for a healthy API server. This can take up to 4m0s\n")
 	}
 	checks := []struct {
 		name string
 		done func() bool
-	}{{"kube-controller-manager", func() bool { return i.listens(10257) }},
-		{"kube-scheduler", func() bool { return i.listens(10259) }}, {apiServer, healthy}}
+	}{{"kube-controller-manager", func() bool { return i.isPortInUse(10257) }},
+		{"kube-scheduler", func() bool { return i.isPortInUse(10259) }}, {apiServer, healthy}}
 	if i.version.Minor < 33 {
 		checks = checks[2:]
 	}
 	for _, check := range checks {
-		if !i.until(4*time.Minute, pollEvery, check.done) {
-			return i.unhealthy(check.name, elapsed())
+		if !i.pollUntil(4*time.Minute, apiRetryInterval, check.done) {
+			return i.reportUnhealthy(check.name, elapsed())
 		}
 		switch {
 		case i.version.Minor >= 33:
@@ -327,7 +327,7 @@ func (i *initialization) waitForComponents(elapsed func() time.Duration) error {
 
 // reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start
 // (apiclient.PrintControlPlaneErrorHelpScreen).
-func (i *initialization) unhealthy(component string, after time.Duration) error {
+func (i *initialization) reportUnhealthy(component string, after time.Duration) error {
 	if i.version.Minor >= 33 {
 		i.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
 	}
@@ -342,7 +342,7 @@ func (i *initialization) unhealthy(component string, after time.Duration) error 
 }
 
 // isPortInUse reports whether a process on the machine listens on the port, by trying to bind it.
-func (r *run) listens(port int) bool {
+func (r *invocation) isPortInUse(port int) bool {
 	listener, err := r.process.Listen(port, func(*hardwareConn) {})
 	if err != nil {
 		return true

@@ -22,27 +22,27 @@ import (
 // v1.36): its configuration, the encrypted CA certificates, bootstrap tokens and the cluster-info ConfigMap.
 
 // uploadConfigPhase implements the upload-config phase.
-func (i *initialization) uploadConfig() error {
-	i.tellConfig()
-	if i.dry {
+func (i *initialization) uploadConfigPhase() error {
+	i.logStoringConfig()
+	if i.dryRun {
 		return nil
 	}
-	return i.uploadConfiguration(i.self())
+	return i.uploadConfiguration(i.firstNode())
 }
 
 // uploadConfiguration stores the kubeadm and kubelet configurations in ConfigMaps.
-func (r *run) uploadConfiguration(n *phases.Node) error {
-	own, kubelets := n.Configuration()
-	if err := r.upload(own.Name, own.Data); err != nil {
+func (r *invocation) uploadConfiguration(n *phases.Node) error {
+	own, kubelets := n.ConfigMaps()
+	if err := r.uploadConfigMap(own.Name, own.Data); err != nil {
 		return err
 	}
 	r.Printf("[kubelet] Creating a ConfigMap %q in namespace kube-system with the configuration for the kubelets in the "+
 		"cluster\n", kubelets.Name)
-	return r.upload(kubelets.Name, kubelets.Data)
+	return r.uploadConfigMap(kubelets.Name, kubelets.Data)
 }
 
 // logStoringConfig prints the message that the configuration is being stored.
-func (r *run) tellConfig() {
+func (r *invocation) logStoringConfig() {
 	tag, storing := "upload-config", "Storing"
 	if r.version.Minor < 14 {
 		tag = "uploadconfig"
@@ -56,12 +56,12 @@ func (r *run) tellConfig() {
 
 // clusterConfiguration returns the ClusterConfiguration from the kubeadm-config ConfigMap, unless --config overrides
 // it.
-func (r *run) configuration() (*config.Cluster, error) {
-	if r.given != nil {
-		given := *r.given
+func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error) {
+	if r.configOverride != nil {
+		given := *r.configOverride
 		return &given, nil
 	}
-	object, err := r.get(api.ConfigMaps, metav1.NamespaceSystem, "kubeadm-config")
+	object, err := r.getObject(api.ConfigMaps, metav1.NamespaceSystem, "kubeadm-config")
 	if err != nil {
 		return nil, fmt.Errorf("failed to get config map: %w", err)
 	}
@@ -70,16 +70,16 @@ func (r *run) configuration() (*config.Cluster, error) {
 		return nil, errors.New("unexpected error when reading kubeadm-config ConfigMap: ClusterConfiguration key value " +
 			"pair missing")
 	}
-	stored, err := config.Stored(text)
+	stored, err := config.ParseStored(text)
 	if err == nil {
-		r.terms = phases.Terms(stored)
+		r.certValidity = phases.CertValidity(stored)
 	}
 	return stored, err
 }
 
 // uploadCertsPhase implements the upload-certs phase.
-func (i *initialization) uploadCertificates() error {
-	if !i.is("upload-certs") && !i.is("experimental-upload-certs") {
+func (i *initialization) uploadCertsPhase() error {
+	if !i.boolFlag("upload-certs") && !i.boolFlag("experimental-upload-certs") {
 		flag := "upload-certs"
 		if i.version.Minor < 16 {
 			flag = "experimental-upload-certs"
@@ -87,21 +87,21 @@ func (i *initialization) uploadCertificates() error {
 		i.Printf("[upload-certs] Skipping phase. Please see --%s\n", flag)
 		return nil
 	}
-	if i.key == "" {
-		i.key = i.newKey()
+	if i.certificateKey == "" {
+		i.certificateKey = i.newCertificateKey()
 	}
-	if !i.dry {
-		if err := i.store(i.cluster, i.key); err != nil {
+	if !i.dryRun {
+		if err := i.uploadCerts(i.cluster, i.certificateKey); err != nil {
 			return err
 		}
 	}
-	i.Printf("[upload-certs] Using certificate key:\n%s\n", i.key)
+	i.Printf("[upload-certs] Using certificate key:\n%s\n", i.certificateKey)
 	return nil
 }
 
 // newCertificateKey returns a random 32-byte certificate key in hexadecimal.
-func (r *run) newKey() string {
-	random := r.here().Random()
+func (r *invocation) newCertificateKey() string {
+	random := r.localNode().Random()
 	key := make([]byte, 32)
 	for i := range key {
 		key[i] = byte(random.IntN(256))
@@ -110,13 +110,13 @@ func (r *run) newKey() string {
 }
 
 // uploadCerts encrypts the shared certificates and stores them in the kubeadm-certs Secret.
-func (r *run) store(cluster *config.Cluster, key string) error {
+func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key string) error {
 	r.Printf("[upload-certs] Storing the certificates in Secret \"kubeadm-certs\" in the \"kube-system\" Namespace\n")
-	box, err := lock(key)
+	box, err := newCertificateCipher(key)
 	if err != nil {
 		return err
 	}
-	owner, err := r.shortLivedToken()
+	owner, err := r.createShortLivedToken()
 	if err != nil {
 		return err
 	}
@@ -124,12 +124,12 @@ func (r *run) store(cluster *config.Cluster, key string) error {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "kubeadm-certs", Namespace: metav1.NamespaceSystem,
 		OwnerReferences: []metav1.OwnerReference{*ref}},
 		Data: map[string][]byte{}}
-	for _, file := range phases.Shared(cluster) {
+	for _, file := range phases.SharedFiles(cluster) {
 		text, err := r.Env.Machine.Disk().ReadFile(file.Path)
 		if err != nil {
 			return fmt.Errorf("error uploading certs: open %s: %w", file.Path, err)
 		}
-		nonce := []byte(r.newKey())[:box.NonceSize()]
+		nonce := []byte(r.newCertificateKey())[:box.NonceSize()]
 		secret.Data[file.Name] = box.Seal(nonce, nonce, text, nil)
 	}
 	_, err = api.CreateObject(r.proc, r.client, secret.DeepCopy())
@@ -141,14 +141,14 @@ func (r *run) store(cluster *config.Cluster, key string) error {
 
 // createShortLivedToken creates the token that owns the kubeadm-certs Secret, so that the Secret is deleted when the
 // token expires (createShortLivedBootstrapToken in phases/copycerts).
-func (r *run) shortLivedToken() (*corev1.Secret, error) {
+func (r *invocation) createShortLivedToken() (*corev1.Secret, error) {
 	const term = 2 * time.Hour // kubeadm's constants.DefaultCertTokenDuration
-	return api.CreateObject(r.proc, r.client, r.here().BareToken(r.here().NewToken(), term,
+	return api.CreateObject(r.proc, r.client, r.localNode().BareTokenSecret(r.localNode().NewToken(), term,
 		"Proxy for managing TTL for the kubeadm-certs secret"))
 }
 
 // newCertificateCipher returns the AES-GCM cipher for a certificate key (phases/copycerts, util/crypto).
-func lock(key string) (cipher.AEAD, error) {
+func newCertificateCipher(key string) (cipher.AEAD, error) {
 	bytes, err := hex.DecodeString(key)
 	if err != nil {
 		return nil, fmt.Errorf("error decoding certificate key: %w", err)
@@ -161,10 +161,10 @@ func lock(key string) (cipher.AEAD, error) {
 }
 
 // downloadCerts decrypts the shared certificates in the kubeadm-certs Secret and writes them to disk.
-func (r *run) download(cluster *config.Cluster, key string) error {
+func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key string) error {
 	r.Printf("[download-certs] Downloading the certificates in Secret \"kubeadm-certs\" in the \"kube-system\" " +
 		"Namespace\n")
-	object, err := r.get(api.Secrets, metav1.NamespaceSystem, "kubeadm-certs")
+	object, err := r.getObject(api.Secrets, metav1.NamespaceSystem, "kubeadm-certs")
 	secret, ok := object.(*corev1.Secret)
 	switch {
 	case api.IsNotFound(err):
@@ -174,14 +174,14 @@ func (r *run) download(cluster *config.Cluster, key string) error {
 	case err != nil || !ok:
 		return fmt.Errorf("error downloading certs: %w", err)
 	}
-	box, err := lock(key)
+	box, err := newCertificateCipher(key)
 	if err != nil {
 		return fmt.Errorf("error downloading certs: %w", err)
 	}
 	if r.version.Minor >= 20 {
 		r.Printf("[download-certs] Saving the certificates to the folder: \"/etc/kubernetes/pki\"\n")
 	}
-	for _, file := range phases.Shared(cluster) {
+	for _, file := range phases.SharedFiles(cluster) {
 		sealed := secret.Data[file.Name]
 		if len(sealed) < box.NonceSize() {
 			return fmt.Errorf("error downloading certs: the Secret does not include the required certificate or key - name: "+
@@ -199,7 +199,7 @@ func (r *run) download(cluster *config.Cluster, key string) error {
 }
 
 // bootstrapTokenPhase implements the bootstrap-token phase.
-func (i *initialization) bootstrapToken() error {
+func (i *initialization) bootstrapTokenPhase() error {
 	tag, first := "bootstrap-token", "Configured"
 	if i.version.Minor < 14 {
 		tag = "bootstraptoken"
@@ -207,8 +207,8 @@ func (i *initialization) bootstrapToken() error {
 	if i.version.Minor < 24 {
 		first = "configured"
 	}
-	i.say("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
-	if i.version.Minor >= worded {
+	i.printVersioned("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
+	if i.version.Minor >= initPhasesSince {
 		i.Printf("[bootstrap-token] Configuring bootstrap tokens, cluster-info ConfigMap, RBAC Roles\n")
 	}
 	if i.version.Minor >= 18 {
@@ -223,16 +223,16 @@ func (i *initialization) bootstrapToken() error {
 		"from a Node Bootstrap Token\n[%[1]s] %[2]s RBAC rules to allow certificate rotation for all node client "+
 		"certificates in the cluster\n[%[1]s] %[3]s the \"cluster-info\" ConfigMap in the \"kube-public\" namespace\n", tag,
 		first, creating)
-	if i.dry {
+	if i.dryRun {
 		return nil
 	}
 	ttl, _ := i.flags.GetDuration("token-ttl") // cannot fail: the flag is always defined
-	requests, err := i.self().Bootstrap(i.token, ttl)
+	requests, err := i.firstNode().BootstrapRequests(i.token, ttl)
 	if err != nil {
 		return fmt.Errorf("failed to load the certificate of the cluster's authority: %w", err)
 	}
 	for _, request := range requests {
-		request.Within = requestWithin
+		request.Timeout = requestTimeout
 		if _, err := i.client.Do(i.proc, request); err != nil && !api.IsAlreadyExists(err) {
 			return err
 		}
@@ -241,8 +241,8 @@ func (i *initialization) bootstrapToken() error {
 }
 
 // discoverCA returns the CA certificate from the cluster-info ConfigMap.
-func (r *run) discover() hardware.Certificate {
-	object, _ := r.get(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo) // a missing ConfigMap is treated as empty
+func (r *invocation) discoverCA() hardware.Certificate {
+	object, _ := r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo) // a missing ConfigMap is treated as empty
 	var text string
 	if info, ok := object.(*corev1.ConfigMap); ok {
 		text = info.Data["kubeconfig"]

@@ -15,50 +15,52 @@ import (
 type hardwareConn = hardware.Conn
 
 // initPhasesSince is the first minor release in which kubeadm init consists of phases.
-const worded = phases.Worded
+const initPhasesSince = phases.PhasedInitMinor
 
 // printVersioned prints the message old in releases before initPhasesSince, and the message now in later ones.
-func (r *run) say(old, now string, args ...any) { r.here().Say(old, now, args...) }
+func (r *invocation) printVersioned(old, now string, args ...any) {
+	r.localNode().Print(old, now, args...)
+}
 
 // firstNode returns this machine as the first node of the new cluster.
-func (i *initialization) self() *phases.Node {
-	n := i.onNode(i.cluster, i.release)
-	n.Server = i.server()
-	n.Address = i.address()
-	n.First = true
-	n.Dry = i.dry
+func (i *initialization) firstNode() *phases.Node {
+	n := i.phaseNode(i.cluster, i.release)
+	n.Server = i.serverURL()
+	n.Address = i.advertiseAddress()
+	n.IsInit = true
+	n.DryRun = i.dryRun
 	return n
 }
 
 // certsPhase implements the certs phase.
-func (i *initialization) certificates() error {
-	if i.version.Minor >= worded {
-		i.Printf("[certs] Using certificateDir folder %q\n", i.directory(strings.TrimSuffix(pki.Dir, "/")))
+func (i *initialization) certsPhase() error {
+	if i.version.Minor >= initPhasesSince {
+		i.Printf("[certs] Using certificateDir folder %q\n", i.outputDir(strings.TrimSuffix(pki.Dir, "/")))
 	}
-	serial, _, _ := strings.Cut(i.here().NewToken(), ".") // a random serial distinguishes these CAs from earlier ones
-	return i.self().Certificates(serial)
+	serial, _, _ := strings.Cut(i.localNode().NewToken(), ".") // a random serial distinguishes these CAs from earlier ones
+	return i.firstNode().WriteCertificates(serial)
 }
 
 // kubeconfigPhase implements the kubeconfig phase.
-func (i *initialization) kubeconfigs() error {
-	if i.version.Minor >= worded && i.only == "" {
-		i.Printf("[kubeconfig] Using kubeconfig folder %q\n", i.directory("/etc/kubernetes"))
+func (i *initialization) kubeconfigPhase() error {
+	if i.version.Minor >= initPhasesSince && i.subphase == "" {
+		i.Printf("[kubeconfig] Using kubeconfig folder %q\n", i.outputDir("/etc/kubernetes"))
 	}
-	return i.self().Kubeconfigs(i.only)
+	return i.firstNode().WriteKubeconfigs(i.subphase)
 }
 
 // controlPlanePhase implements the control-plane phase.
-func (i *initialization) components() error {
-	if i.version.Minor >= worded && i.only == "" {
-		i.Printf("[control-plane] Using manifest folder %q\n", i.directory("/etc/kubernetes/manifests"))
+func (i *initialization) controlPlanePhase() error {
+	if i.version.Minor >= initPhasesSince && i.subphase == "" {
+		i.Printf("[control-plane] Using manifest folder %q\n", i.outputDir("/etc/kubernetes/manifests"))
 	}
-	for _, pod := range i.self().ControlPlane() {
-		if i.only != "" && pod.Component != "kube-"+i.only {
+	for _, pod := range i.firstNode().ControlPlane() {
+		if i.subphase != "" && pod.Component != "kube-"+i.subphase {
 			continue
 		}
-		i.say("[controlplane] wrote Static Pod manifest for component %s to \"/etc/kubernetes/manifests/%[1]s.yaml\"",
+		i.printVersioned("[controlplane] wrote Static Pod manifest for component %s to \"/etc/kubernetes/manifests/%[1]s.yaml\"",
 			"[control-plane] Creating static Pod manifest for %q", pod.Component)
-		if err := i.manifest(pod); err != nil {
+		if err := i.writeManifest(pod); err != nil {
 			return err
 		}
 	}
@@ -66,21 +68,21 @@ func (i *initialization) components() error {
 }
 
 // etcdPhase implements the etcd phase.
-func (i *initialization) localEtcd() error {
+func (i *initialization) etcdPhase() error {
 	if i.cluster.Etcd.External != nil {
 		return nil
 	}
 	file := ""
-	if i.version.Minor < worded {
+	if i.version.Minor < initPhasesSince {
 		file = "/etcd.yaml"
 	}
-	i.say("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
-		"local etcd in %q", i.directory("/etc/kubernetes/manifests")+file)
-	return i.manifest(i.self().Etcd(nil, ""))
+	i.printVersioned("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
+		"local etcd in %q", i.outputDir("/etc/kubernetes/manifests")+file)
+	return i.writeManifest(i.firstNode().Etcd(nil, ""))
 }
 
-func (i *initialization) manifest(pod *phases.StaticPod) error {
-	if i.dry {
+func (i *initialization) writeManifest(pod *phases.StaticPod) error {
+	if i.dryRun {
 		return nil
 	}
 	return i.Env.Machine.Disk().Write(pod.Path(), pod.Manifest())
@@ -88,65 +90,65 @@ func (i *initialization) manifest(pod *phases.StaticPod) error {
 
 // startKubelet implements the kubelet-start phase.
 func (i *initialization) startKubelet() error {
-	if i.dry {
+	if i.dryRun {
 		i.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
 		return nil
 	}
-	i.say("[kubelet] Writing kubelet environment file with flags to file %q", "[kubelet-start] Writing kubelet "+
+	i.printVersioned("[kubelet] Writing kubelet environment file with flags to file %q", "[kubelet-start] Writing kubelet "+
 		"environment file with flags to file %q", "/var/lib/kubelet/kubeadm-flags.env")
-	i.say("[kubelet] Writing kubelet configuration to file %q", "[kubelet-start] Writing kubelet configuration to file %q",
+	i.printVersioned("[kubelet] Writing kubelet configuration to file %q", "[kubelet-start] Writing kubelet configuration to file %q",
 		kubeletConfigFile)
-	if err := i.self().KubeletFiles(); err != nil {
+	if err := i.firstNode().WriteKubeletFiles(); err != nil {
 		return err
 	}
 	now := "[kubelet-start] Starting the kubelet"
 	if i.version.Minor < 17 {
 		now = "[kubelet-start] Activating the kubelet service"
 	}
-	i.say("[preflight] Activating the kubelet service", now)
+	i.printVersioned("[preflight] Activating the kubelet service", now)
 	return admin.Of(i.Env).Systemd(i.node).Restart("kubelet", nil)
 }
 
 // finalizeKubelet implements the kubelet-finalize phase.
 func (i *initialization) finalizeKubelet() error {
-	if i.dry {
+	if i.dryRun {
 		i.Printf("[kubelet-finalize] Would update %q to point to a rotatable kubelet client certificate and key\n",
 			kubeletConf)
 		return nil
 	}
 	i.Printf("[kubelet-finalize] Updating %q to point to a rotatable kubelet client certificate and key\n", kubeletConf)
-	authority, err := i.self().Authority()
+	authority, err := i.firstNode().CACertificate()
 	if err != nil {
 		return err
 	}
-	return i.self().KubeletIdentity(authority)
+	return i.firstNode().WriteKubeletCredentials(authority)
 }
 
 // installAddons implements the addon phase.
 func (i *initialization) installAddons() error {
 	skipped, _ := i.flags.GetStringSlice("skip-phases") // cannot fail: the flag is always defined
-	if i.dry {
+	if i.dryRun {
 		i.Printf("[dryrun] Would apply the add-ons CoreDNS and kube-proxy\n")
 		return nil
 	}
 	install := i.installer(i.release)
 	install.Config = addons.Config{Kubeadm: i.version, Kubernetes: i.release, Registry: i.cluster.ImageRepository,
-		Endpoint: i.server(), PodSubnet: i.cluster.Networking.PodSubnet, ServiceSubnet: i.cluster.Networking.ServiceSubnet,
+		Endpoint: i.serverURL(), PodSubnet: i.cluster.Networking.PodSubnet, ServiceSubnet: i.cluster.Networking.ServiceSubnet,
 		DNSDomain: i.cluster.Networking.DNSDomain}
 	if !slices.Contains(skipped, "addon/coredns") {
-		if err := install.DNS(); err != nil {
+		if err := install.EnsureDNS(); err != nil {
 			return err
 		}
 	}
 	if slices.Contains(skipped, "addon/kube-proxy") {
 		return nil
 	}
-	return install.Proxy()
+	return install.EnsureProxy()
 }
 
 // outputDir returns real, or a temporary directory in a dry run.
-func (i *initialization) directory(real string) string {
-	if i.dry {
+func (i *initialization) outputDir(real string) string {
+	if i.dryRun {
 		return "/etc/kubernetes/tmp/kubeadm-init-dryrun" + fmt.Sprint(i.process.PID)
 	}
 	return real
@@ -154,10 +156,10 @@ func (i *initialization) directory(real string) string {
 
 // showFiles prints the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).
 func (i *initialization) showFiles() error {
-	dir := i.directory("")
+	dir := i.outputDir("")
 	i.Printf("[dryrun] Wrote certificates, kubeconfig files and control plane manifests to the %q directory\n[dryrun] "+
 		"The certificates or kubeconfig files would not be printed due to their sensitive nature\n[dryrun] Please examine "+
 		"the %q directory for details about what would be written\n", dir, dir)
-	i.showManifests(i.self().Pods())
+	i.showManifests(i.firstNode().Pods())
 	return nil
 }

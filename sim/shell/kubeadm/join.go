@@ -19,7 +19,7 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-const joined = `
+const nodeJoinedMessage = `
 This node has joined the cluster:
 * Certificate signing request was sent to apiserver and a response was received.
 * The Kubelet was informed of the new secure connection details.
@@ -30,19 +30,19 @@ Run 'kubectl get nodes' on the control-plane to see this node join the cluster.
 
 // The first minor releases in which kubeadm join and kubeadm reset consist of phases.
 const (
-	joinPhases  = 14
-	resetPhases = 17
+	joinPhasesSince  = 14
+	resetPhasesSince = 17
 )
 
 // checkDiscovery validates the arguments that tell kubeadm join how to discover the cluster.
-func (r *run) checkDiscovery() error {
+func (r *invocation) checkDiscovery() error {
 	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // cannot fail: the flag is always defined
 	switch {
-	case len(r.words) != 1 || r.text("token") == "":
-		return &failure{exitValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
+	case len(r.operands) != 1 || r.stringFlag("token") == "":
+		return &statusError{exitValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
 			"file must be set")}
-	case len(hashes) == 0 && !r.is("discovery-token-unsafe-skip-ca-verification"):
-		return &failure{exitValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
+	case len(hashes) == 0 && !r.boolFlag("discovery-token-unsafe-skip-ca-verification"):
+		return &statusError{exitValidation, errors.New("discovery.bootstrapToken: Invalid value: \"\": using " +
 			"token-based discovery without caCertHashes can be unsafe. Set unsafeSkipCAVerification as true in your kubeadm " +
 			"config file or pass --discovery-token-unsafe-skip-ca-verification flag to continue")}
 	}
@@ -51,24 +51,24 @@ func (r *run) checkDiscovery() error {
 
 // discoverCluster runs the preflight checks and token discovery of kubeadm join. It returns the API server's URL and
 // the cluster's CA.
-func (r *run) findCluster() (server string, authority hardware.Certificate, err error) {
+func (r *invocation) discoverCluster() (server string, authority hardware.Certificate, err error) {
 	r.Printf("[preflight] Running pre-flight checks\n")
 	disk := r.Env.Machine.Disk()
-	checks := []check{available(disk, kubeletConf)}
+	checks := []checkResult{checkFileAvailable(disk, kubeletConf)}
 	if !r.joinsControlPlane() {
-		checks = append(checks, available(disk, pki.Dir+"ca.crt"))
+		checks = append(checks, checkFileAvailable(disk, pki.Dir+"ca.crt"))
 	}
-	if err := r.judgeChecks(checks); err != nil {
+	if err := r.reportChecks(checks); err != nil {
 		return "", authority, err
 	}
-	server = "https://" + r.words[0]
-	user := "system:bootstrap:" + r.text("token")[:min(6, len(r.text("token")))]
+	server = "https://" + r.operands[0]
+	user := "system:bootstrap:" + r.stringFlag("token")[:min(6, len(r.stringFlag("token")))]
 	client := controlplane.ClientConfig{Server: server, User: user, UserAgent: "kubeadm/" + r.version.Version()}
 	r.client = admin.Of(r.Env).Client(r.process, client)
-	if err := r.checkToken(r.text("token")); err != nil {
+	if err := r.checkToken(r.stringFlag("token")); err != nil {
 		return "", authority, err
 	}
-	authority = r.discover()
+	authority = r.discoverCA()
 	hashes, _ := r.flags.GetStringSlice("discovery-token-ca-cert-hash") // cannot fail: the flag is always defined
 	if pin := caHash(authority.Subject); len(hashes) > 0 && hashes[0] != pin {
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
@@ -78,8 +78,8 @@ func (r *run) findCluster() (server string, authority hardware.Certificate, err 
 	// discovery/token).
 	client.Authority = authority.Subject
 	r.client = admin.Of(r.Env).Client(r.process, client)
-	if !r.until(discoveryWithin, discoveryEvery, func() bool {
-		_, err = r.get(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
+	if !r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
+		_, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
 		return err == nil || api.IsNotFound(err)
 	}) {
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
@@ -91,39 +91,39 @@ func (r *run) findCluster() (server string, authority hardware.Certificate, err 
 // Timeout and retry interval of cluster discovery in kubeadm join (DiscoveryTimeout and DiscoveryRetryInterval in
 // constants.go).
 const (
-	discoveryWithin = 5 * time.Minute
-	discoveryEvery  = 5 * time.Second
+	discoveryTimeout       = 5 * time.Minute
+	discoveryRetryInterval = 5 * time.Second
 )
 
-func (r *run) joinsControlPlane() bool {
-	return r.is("control-plane") || r.is("experimental-control-plane")
+func (r *invocation) joinsControlPlane() bool {
+	return r.boolFlag("control-plane") || r.boolFlag("experimental-control-plane")
 }
 
 // join implements kubeadm join, which adds this machine to a cluster as a worker or control plane node.
-func (r *run) join() error {
+func (r *invocation) join() error {
 	if err := r.configureJoin(); err != nil {
 		return err
 	}
 	if err := r.checkDiscovery(); err != nil {
 		return err
 	}
-	server, authority, err := r.findCluster()
+	server, authority, err := r.discoverCluster()
 	if err != nil {
-		return r.in("preflight", joinPhases, err)
+		return r.wrapPhaseSince("preflight", joinPhasesSince, err)
 	}
-	r.tellReading("preflight")
+	r.logReadingConfig("preflight")
 	control := r.joinsControlPlane()
-	if r.is("dry-run") {
-		return r.dryJoin(control)
+	if r.boolFlag("dry-run") {
+		return r.dryRunJoin(control)
 	}
-	n := r.here()
+	n := r.localNode()
 	n.Server = server
 	if control {
 		if err := r.prepareControlPlane(n); err != nil {
 			return err
 		}
 	}
-	if err := cmp.Or(n.KubeletFiles(), n.KubeletIdentity(authority)); err != nil {
+	if err := cmp.Or(n.WriteKubeletFiles(), n.WriteKubeletCredentials(authority)); err != nil {
 		return err
 	}
 	if err := r.restartProxy(server, authority.Subject); err != nil {
@@ -143,15 +143,15 @@ func (r *run) join() error {
 		}
 	}
 	r.Printf("[kubelet-start] Waiting for the kubelet to perform the TLS Bootstrap\n")
-	if !r.until(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
-		_, err := r.get(api.Nodes, "", r.node)
+	if !r.pollUntil(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
+		_, err := r.getObject(api.Nodes, "", r.node)
 		return err == nil
 	}) {
 		phase := "kubelet-start"
 		if local {
 			phase = "kubelet-wait-bootstrap"
 		}
-		return r.in(phase, joinPhases, errors.New("timed out waiting for the condition"))
+		return r.wrapPhaseSince(phase, joinPhasesSince, errors.New("timed out waiting for the condition"))
 	}
 	if control && !local {
 		if err := r.joinEtcd(n); err != nil {
@@ -161,25 +161,25 @@ func (r *run) join() error {
 	if control {
 		return r.markControlPlane(n)
 	}
-	r.Printf(joined)
+	r.Printf(nodeJoinedMessage)
 	return nil
 }
 
 // restartProxy points kube-proxy at the newly joined cluster if it runs as a systemd service. The kube-proxy DaemonSet
 // that kubeadm installs has its own kubeconfig.
-func (r *run) restartProxy(server, authority string) error {
+func (r *invocation) restartProxy(server, authority string) error {
 	if admin.Of(r.Env).Spec().Addons {
 		return nil
 	}
-	n := r.here()
+	n := r.localNode()
 	n.Server = server
-	if err := n.ProxyIdentity(authority); err != nil {
+	if err := n.WriteProxyKubeconfig(authority); err != nil {
 		return err
 	}
 	return admin.Of(r.Env).Systemd(r.node).Restart("kube-proxy", nil)
 }
 
-const byHand = `
+const manualCleanupMessage = `
 The reset process does not perform cleanup of CNI plugin configuration,
 network filtering rules and kubeconfig files.
 
@@ -189,10 +189,10 @@ For information on how to perform this cleanup manually, please see:
 `
 
 // reset implements kubeadm reset, which reverts init or join on this machine. It does not delete the Node object.
-func (r *run) reset() error {
+func (r *invocation) reset() error {
 	disk := r.Env.Machine.Disk()
-	cluster := r.readForReset()
-	if !r.is("force") && !r.is("dry-run") {
+	cluster := r.readConfigForReset()
+	if !r.boolFlag("force") && !r.boolFlag("dry-run") {
 		const warning = "[reset] WARNING: Changes made to this host by 'kubeadm init' or 'kubeadm join' will be reverted."
 		if r.version.Minor < 24 {
 			r.Printf("%s\n", warning)
@@ -200,15 +200,15 @@ func (r *run) reset() error {
 			r.warn("preflight.go:56", warning)
 		}
 		if err := r.confirm("[reset] Are you sure you want to proceed?"); err != nil {
-			return r.in("preflight", resetPhases, err)
+			return r.wrapPhaseSince("preflight", resetPhasesSince, err)
 		}
 	}
 	r.Printf("[preflight] Running pre-flight checks\n")
 	dirs := []string{"/etc/kubernetes/manifests", "/var/lib/kubelet", "/etc/kubernetes/pki"}
 	files := []string{adminConf, "/etc/kubernetes/super-admin.conf", kubeletConf, "/etc/kubernetes/bootstrap-kubelet.conf",
 		"/etc/kubernetes/controller-manager.conf", "/etc/kubernetes/scheduler.conf"}
-	if r.is("dry-run") {
-		r.dryReset(dirs, files)
+	if r.boolFlag("dry-run") {
+		r.dryRunReset(dirs, files)
 		return nil
 	}
 	r.resetEtcd(cluster)
@@ -230,20 +230,20 @@ func (r *run) reset() error {
 	for _, file := range files {
 		disk.Remove(file)
 	}
-	r.Printf(byHand)
+	r.Printf(manualCleanupMessage)
 	return nil
 }
 
 // readConfigForReset reads the cluster's configuration, or returns nil if the cluster is unreachable (newResetData in
 // cmd/reset.go).
-func (r *run) readForReset() *config.Cluster {
+func (r *invocation) readConfigForReset() *config.ClusterConfiguration {
 	if r.connect(adminConf) != nil {
 		return nil
 	}
-	r.tellReading("reset")
-	cluster, err := r.configuration()
+	r.logReadingConfig("reset")
+	cluster, err := r.clusterConfiguration()
 	if err == nil { // kubeadm also needs the Node, so the etcd member of a deleted Node is not removed
-		if _, err = r.get(api.Nodes, "", r.node); err != nil {
+		if _, err = r.getObject(api.Nodes, "", r.node); err != nil {
 			err = fmt.Errorf("failed to get node registration: failed to get corresponding node: %w", err)
 		}
 	}
@@ -256,7 +256,7 @@ func (r *run) readForReset() *config.Cluster {
 
 // resetEtcd implements the remove-etcd-member phase. It removes the member if the cluster is reachable, and deletes the
 // member's data in any case.
-func (r *run) resetEtcd(cluster *config.Cluster) {
+func (r *invocation) resetEtcd(cluster *config.ClusterConfiguration) {
 	disk, clustered := r.Env.Machine.Disk(), cluster != nil
 	if !clustered {
 		r.warn("removeetcdmember.go:106", "[reset] No kubeadm config, using etcd pod spec to get data directory")
@@ -272,9 +272,9 @@ func (r *run) resetEtcd(cluster *config.Cluster) {
 				"using etcdctl", err)
 		}
 	}
-	disk.Remove(etcdData)
-	disk.MakeDir(etcdData)
-	r.Printf("[reset] Deleted contents of the etcd data directory: %v\n", etcdData)
+	disk.Remove(etcdDataDir)
+	disk.MakeDir(etcdDataDir)
+	r.Printf("[reset] Deleted contents of the etcd data directory: %v\n", etcdDataDir)
 }
 
 // removeContainers stops and removes all pods on the machine, since the kubelet has been stopped.

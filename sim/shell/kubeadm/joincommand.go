@@ -13,7 +13,7 @@ import (
 
 var errPreflight = errors.New("preflight checks failed")
 
-const asRegularUser = `
+const initSuccessMessage = `
 Your Kubernetes %s has initialized successfully!
 
 To start using your cluster, you need to run the following as a regular user:
@@ -24,19 +24,19 @@ To start using your cluster, you need to run the following as a regular user:
 
 `
 
-const asRoot = `Alternatively, if you are the root user, you can run:
+const rootKubeconfigMessage = `Alternatively, if you are the root user, you can run:
 
   export KUBECONFIG=/etc/kubernetes/admin.conf
 
 `
 
-const podNetwork = `You should now deploy a pod network to the cluster.
+const podNetworkMessage = `You should now deploy a pod network to the cluster.
 Run "kubectl apply -f [podnetwork].yaml" with one of the options listed at:
   https://kubernetes.io/docs/concepts/cluster-administration/addons/
 
 `
 
-const withKey = `You can now join any number of the control-plane node running the following command on each as root:
+const joinWithKeyMessage = `You can now join any number of the control-plane node running the following command on each as root:
 
   %s
 
@@ -46,7 +46,7 @@ As a safeguard, uploaded-certs will be deleted in two hours; If necessary, you c
 
 `
 
-const withoutKey = `You can now join any number of control-plane nodes by copying certificate authorities
+const joinWithoutKeyMessage = `You can now join any number of control-plane nodes by copying certificate authorities
 and service account keys on each node and then running the following as root:
 
   %s
@@ -54,8 +54,8 @@ and service account keys on each node and then running the following as root:
 `
 
 // showJoinCommandPhase implements the show-join-command phase.
-func (i *initialization) done() error {
-	if i.dry {
+func (i *initialization) showJoinCommandPhase() error {
+	if i.dryRun {
 		i.Printf("[dryrun] Finished dry-running successfully. Above are the resources that would be created\n")
 		return nil
 	}
@@ -63,25 +63,25 @@ func (i *initialization) done() error {
 	if err != nil {
 		return fmt.Errorf("failed to load kubeconfig: %w", err)
 	}
-	token, key := i.token, i.key
-	if i.is("skip-token-print") {
+	token, key := i.token, i.certificateKey
+	if i.boolFlag("skip-token-print") {
 		token = "<value withheld>"
 	}
-	if key != "" && i.is("skip-certificate-key-print") {
+	if key != "" && i.boolFlag("skip-certificate-key-print") {
 		key = "<value withheld>"
 	}
 	server, pin := strings.TrimPrefix(admin.Server, "https://"), caHash(admin.Authority)
 	if i.version.Minor < 14 {
-		i.Printf(asRegularUser+podNetwork, "master")
+		i.Printf(initSuccessMessage+podNetworkMessage, "master")
 		i.Printf("You can now join any number of machines by running the following on each node\nas root:\n\n  kubeadm join "+
 			"%s --token %s --discovery-token-ca-cert-hash %s\n\n", server, token, pin)
 		return nil
 	}
-	i.Printf(asRegularUser, "control-plane")
+	i.Printf(initSuccessMessage, "control-plane")
 	if i.version.Minor >= 20 {
-		i.Printf(asRoot)
+		i.Printf(rootKubeconfigMessage)
 	}
-	i.Printf(podNetwork)
+	i.Printf(podNetworkMessage)
 	experimental := ""
 	if i.version.Minor < 16 {
 		experimental = "experimental-"
@@ -91,13 +91,13 @@ func (i *initialization) done() error {
 	switch {
 	case i.cluster.ControlPlaneEndpoint == "":
 	case key != "":
-		text := withKey
+		text := joinWithKeyMessage
 		if i.version.Minor >= 34 {
 			text = strings.Replace(text, "the control-plane node", "control-plane nodes", 1)
 		}
 		i.Printf(text, control+"--certificate-key "+key, experimental)
 	default:
-		i.Printf(withoutKey, control)
+		i.Printf(joinWithoutKeyMessage, control)
 	}
 	i.Printf("Then you can join any number of worker nodes by running the following on each as root:\n\n%s\n", join)
 	return nil

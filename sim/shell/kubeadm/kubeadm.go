@@ -34,38 +34,38 @@ func Program() *program.Program {
 			if version == nil {
 				return c.Failf(127, "bash: kubeadm: command not found")
 			}
-			return c.External("kubeadm", func(p *hardware.Process, proc *sim.Proc) int {
-				return (&run{Call: c, proc: proc, process: p, version: version, node: c.Env.Machine.Name}).main()
+			return c.RunAsProcess("kubeadm", func(p *hardware.Process, proc *sim.Proc) int {
+				return (&invocation{Call: c, proc: proc, process: p, version: version, node: c.Env.Machine.Name}).main()
 			})
 		}}
 }
 
 // invocation is the state of one run of kubeadm.
-type run struct {
+type invocation struct {
 	*program.Call
-	proc    *sim.Proc // the Proc of kubeadm's own process, not the shell's
-	process *hardware.Process
-	only    string       // the subphase to run, or "" for all
-	version *api.Release // kubeadm's own version
-	client  api.Client
-	node    string
-	flags   *pflag.FlagSet
-	words   []string        // the positional arguments
-	terms   pki.Terms       // certificate validity periods from the cluster's configuration
-	given   *config.Cluster // the --config of an upgrade, which replaces the cluster's stored configuration
-	advice  program.Advice  // advice to print after the error message
+	proc           *sim.Proc // the Proc of kubeadm's own process, not the shell's
+	process        *hardware.Process
+	subphase       string       // the subphase to run, or "" for all
+	version        *api.Release // kubeadm's own version
+	client         api.Client
+	node           string
+	flags          *pflag.FlagSet
+	operands       []string                     // the positional arguments
+	certValidity   pki.Validity                 // certificate validity periods from the cluster's configuration
+	configOverride *config.ClusterConfiguration // the --config of an upgrade, which replaces the cluster's stored configuration
+	advice         program.Advice               // advice to print after the error message
 }
 
 // phaseNode returns this machine as a phases.Node. cluster is nil on a worker.
-func (r *run) onNode(cluster *config.Cluster, release *api.Release) *phases.Node {
+func (r *invocation) phaseNode(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
 	return &phases.Node{Machine: r.Env.Machine, Kubeadm: r.version, Release: release, Cluster: cluster, Out: r.Stdout}
 }
 
 // localNode returns this machine as a phases.Node without a cluster configuration.
-func (r *run) here() *phases.Node { return r.onNode(nil, r.version) }
+func (r *invocation) localNode() *phases.Node { return r.phaseNode(nil, r.version) }
 
 // mayBeControlPlane reports whether the cluster spec defines this machine as a kubeadm control plane.
-func (r *run) mayBeControlPlane() bool {
+func (r *invocation) mayBeControlPlane() bool {
 	s := admin.Of(r.Env).Spec()
 	return s.Install == spec.Kubeadm && slices.ContainsFunc(s.Machines(), func(m spec.Machine) bool {
 		return m.Name == r.node && m.Role == spec.RoleControlPlane
@@ -73,7 +73,7 @@ func (r *run) mayBeControlPlane() bool {
 }
 
 // statusError is an error with a specific kubeadm exit status (cmd/kubeadm/app/util/error.go).
-type failure struct {
+type statusError struct {
 	status int
 	error
 }
@@ -85,11 +85,11 @@ const (
 	exitValidation = 3
 )
 
-func (r *run) main() int {
+func (r *invocation) main() int {
 	verbs := map[string]func() error{"version": r.printVersion, "token create": r.createToken, "token list": r.listTokens,
-		"upgrade plan": r.plan, "upgrade apply": r.apply, "upgrade node": r.upgradeNode,
+		"upgrade plan": r.upgradePlan, "upgrade apply": r.upgradeApply, "upgrade node": r.upgradeNode,
 		"init": r.initialize, "join": r.join, "reset": r.reset,
-		"init phase": r.initPhase, "alpha phase": r.alphaPhase, "config images": r.images,
+		"init phase": r.initPhase, "alpha phase": r.alphaPhase, "config images": r.configImages,
 		"certs": r.certs, "alpha certs": r.alphaCerts,
 		"config print": r.printDefaults, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
 	words := r.Args[1:]
@@ -99,11 +99,11 @@ func (r *run) main() int {
 		if do == nil {
 			continue
 		}
-		err := r.parse(name, words[n:])
+		err := r.parseFlags(name, words[n:])
 		if err == nil {
 			err = do()
 		}
-		status := r.report(err)
+		status := r.reportError(err)
 		r.Advise(r.advice)
 		return status
 	}
@@ -119,14 +119,14 @@ const commandList = "init, init phase, join, reset, upgrade plan, upgrade apply,
 	"list, certs, config images, config print, config migrate, config validate, version"
 
 // reportError prints err as kubeadm does and returns the exit status, which is 0 if err is nil.
-func (r *run) report(err error) int {
+func (r *invocation) reportError(err error) int {
 	if err == nil {
 		return 0
 	}
 	status := exitError
 	prefix := ""
 	hint := ""
-	var known *failure
+	var known *statusError
 	if errors.As(err, &known) {
 		status = known.status
 	}
@@ -140,7 +140,7 @@ func (r *run) report(err error) int {
 }
 
 // parseFlags parses the flags of a command. Flags that are not modeled are rejected as unknown.
-func (r *run) parse(verb string, args []string) error {
+func (r *invocation) parseFlags(verb string, args []string) error {
 	f := pflag.NewFlagSet("kubeadm", pflag.ContinueOnError)
 	r.flags = f
 	f.Bool("print-join-command", false, "")
@@ -178,7 +178,7 @@ func (r *run) parse(verb string, args []string) error {
 	if err := f.Parse(args); err != nil {
 		return fmt.Errorf("%w (or not modelled by ksim for kubeadm %s)", err, verb)
 	}
-	r.words = f.Args()
+	r.operands = f.Args()
 	if f.Changed("kubelet-version") && r.version.Minor >= 20 { // --kubelet-version was deprecated in v1.18 and removed in v1.20
 		r.advice = upgradeNodeAdvice()
 		return errors.New("unknown flag: --kubelet-version")
@@ -186,19 +186,19 @@ func (r *run) parse(verb string, args []string) error {
 	return nil
 }
 
-func (r *run) is(name string) bool {
+func (r *invocation) boolFlag(name string) bool {
 	value, _ := r.flags.GetBool(name) // cannot fail: the flag is always defined
 	return value
 }
 
-func (r *run) text(name string) string {
+func (r *invocation) stringFlag(name string) string {
 	value, _ := r.flags.GetString(name) // cannot fail: the flag is always defined
 	return value
 }
 
 // connect creates an API client from the kubeconfig file at path, or from --kubeconfig if that is set.
-func (r *run) connect(path string) error {
-	if given := r.text("kubeconfig"); given != "" {
+func (r *invocation) connect(path string) error {
+	if given := r.stringFlag("kubeconfig"); given != "" {
 		path = r.Env.Path(given)
 	}
 	if !r.Env.Machine.Disk().Exists(path) {
@@ -217,27 +217,27 @@ func (r *run) connect(path string) error {
 // Retry interval and timeout of API requests (KubernetesAPICallRetryInterval and KubernetesAPICall in constants.go,
 // v1.36).
 const (
-	pollEvery     = 500 * time.Millisecond
-	requestWithin = 10 * time.Second
+	apiRetryInterval = 500 * time.Millisecond
+	requestTimeout   = 10 * time.Second
 )
 
 // pollUntil calls done at the given interval until it returns true or the timeout expires. It reports whether done
 // succeeded.
-func (r *run) until(within, every time.Duration, done func() bool) bool {
-	deadline := r.proc.Now().Add(within)
+func (r *invocation) pollUntil(timeout, interval time.Duration, done func() bool) bool {
+	deadline := r.proc.Now().Add(timeout)
 	for !done() {
 		if r.proc.Now() >= deadline {
 			return false
 		}
-		r.proc.Sleep(every)
+		r.proc.Sleep(interval)
 	}
 	return true
 }
 
 // getObject reads an object from the API server with a single request.
-func (r *run) get(res *api.Resource, namespace, name string) (api.Object, error) {
+func (r *invocation) getObject(res *api.Resource, namespace, name string) (api.Object, error) {
 	resp, err := r.client.Do(r.proc, &api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name,
-		Within: requestWithin})
+		Timeout: requestTimeout})
 	if err != nil {
 		return nil, err
 	}
@@ -245,18 +245,18 @@ func (r *run) get(res *api.Resource, namespace, name string) (api.Object, error)
 }
 
 // listNodes lists all Nodes, retrying for up to a minute.
-func (r *run) nodes() ([]*corev1.Node, error) {
+func (r *invocation) listNodes() ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
 	var err error
-	r.until(time.Minute, time.Second, func() bool {
+	r.pollUntil(time.Minute, time.Second, func() bool {
 		nodes, _, err = api.ListObjects[*corev1.Node](r.proc, r.client, "", api.ListOptions{})
 		return err == nil
 	})
 	return nodes, err
 }
 
-func (r *run) printVersion() error {
-	switch v := r.version; r.text("output") {
+func (r *invocation) printVersion() error {
+	switch v := r.version; r.stringFlag("output") {
 	case "short":
 		r.Printf("%s\n", v.Version())
 	case "":
@@ -266,13 +266,13 @@ func (r *run) printVersion() error {
 		r.Printf("{\n  \"clientVersion\": {\n    \"major\": \"1\",\n    \"minor\": \"%d\",\n    \"gitVersion\": %q,\n"+
 			"    \"platform\": \"linux/amd64\"\n  }\n}\n", v.Minor, v.Version())
 	default:
-		return fmt.Errorf("invalid output format: %s", r.text("output"))
+		return fmt.Errorf("invalid output format: %s", r.stringFlag("output"))
 	}
 	return nil
 }
 
 // confirm asks the user to confirm an irreversible action. It returns an error unless the answer is yes.
-func (r *run) confirm(question string) error {
+func (r *invocation) confirm(question string) error {
 	answer := r.Confirm(r.proc, r.Stdout, question+" [y/N]: ")
 	if !strings.EqualFold(answer, "y") && !strings.EqualFold(answer, "yes") {
 		return errors.New("won't proceed; the user didn't answer (Y|y) in order to continue")

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-func TestPolicyIsJudgedByWhatForceCanPass(t *testing.T) {
+func TestForceBypassesOnlySkippablePolicyErrors(t *testing.T) {
 	for _, test := range []struct {
 		minor                int
 		mandatory, skippable []string
@@ -26,11 +26,11 @@ func TestPolicyIsJudgedByWhatForceCanPass(t *testing.T) {
 			"errors:\n\n\t- a\n\t- b\n\nPlease fix the misalignments highlighted above and try upgrading again"},
 	} {
 		var out bytes.Buffer
-		r := &run{Call: &program.Call{}, version: api.ReleaseOf(test.minor),
+		r := &invocation{Call: &program.Call{}, version: api.ReleaseOf(test.minor),
 			flags: pflag.NewFlagSet("", pflag.ContinueOnError)}
 		r.Stdout = &out
 		r.flags.Bool("force", test.force, "")
-		err := (&upgrade{r, r.version}).judge(test.mandatory, test.skippable)
+		err := (&upgrade{r, r.version}).reportPolicyViolations(test.mandatory, test.skippable)
 		if test.want == "" {
 			assert.NoError(t, err)
 		} else {

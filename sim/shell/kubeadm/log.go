@@ -6,11 +6,11 @@ import (
 )
 
 // sourceLine is the line number of a log statement in kubeadm's source, starting with a given minor release.
-type line struct{ minor, number int }
+type sourceLine struct{ minor, number int }
 
 // sourceLines holds the line numbers of kubeadm's log statements in each .0 release. The key is the file name, followed
 // by a message name if the file has several (cmd/kubeadm/app: util/version.go, util/config, phases/upgrade).
-var lines = map[string][]line{
+var sourceLines = map[string][]sourceLine{
 	"version.go": {{13, 237}, {14, 240}, {15, 248}, {16, 251}, {18, 252}, {20, 251}, {21, 254}, {22, 255}, {25, 256},
 		{31, 261}, {34, 260}},
 	"compute.go": {{30, 93}, {35, 91}},
@@ -25,17 +25,17 @@ var lines = map[string][]line{
 }
 
 // warn logs a warning in klog format.
-func (r *run) warn(place, format string, args ...any) { r.tell('W', place, format, args...) }
+func (r *invocation) warn(place, format string, args ...any) { r.klog('W', place, format, args...) }
 
 // klog writes a log line in klog format. place is either a key of sourceLines or a literal file:line.
-func (r *run) tell(severity rune, place, format string, args ...any) {
+func (r *invocation) klog(severity rune, place, format string, args ...any) {
 	r.Failf(0, "%c%s %7d %s] %s", severity, r.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
-		r.process.PID, r.source(place), fmt.Sprintf(format, args...))
+		r.process.PID, r.sourceLocation(place), fmt.Sprintf(format, args...))
 }
 
 // sourceLocation returns the file:line of a log statement in this kubeadm release.
-func (r *run) source(place string) string {
-	known := lines[place]
+func (r *invocation) sourceLocation(place string) string {
+	known := sourceLines[place]
 	if known == nil {
 		return place
 	}

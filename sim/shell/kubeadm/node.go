@@ -26,16 +26,16 @@ const (
 
 // upgradeNode implements kubeadm upgrade node, for workers and additional control plane nodes. Up to v1.14 there were
 // two commands instead: experimental-control-plane, and config --kubelet-version for the kubelet's configuration.
-func (r *run) upgradeNode() error {
-	if len(r.words) > 0 && r.words[0] == "config" {
+func (r *invocation) upgradeNode() error {
+	if len(r.operands) > 0 && r.operands[0] == "config" {
 		return r.upgradeNodeConfig()
 	}
-	if len(r.words) > 0 && r.words[0] == "experimental-control-plane" && r.version.Minor <= 15 {
+	if len(r.operands) > 0 && r.operands[0] == "experimental-control-plane" && r.version.Minor <= 15 {
 		return r.upgradeControlPlane()
 	}
 	switch {
-	case len(r.words) > 0:
-		return fmt.Errorf("unknown command %q for \"kubeadm upgrade node\"", r.words[0])
+	case len(r.operands) > 0:
+		return fmt.Errorf("unknown command %q for \"kubeadm upgrade node\"", r.operands[0])
 	case r.version.Minor < 15:
 		r.advice = program.Advice{
 			Reason:  "before v1.15 a worker is upgraded with a subcommand",
@@ -55,17 +55,17 @@ func (r *run) upgradeNode() error {
 		return err
 	}
 	tag := "upgrade/config"
-	if r.version.Minor >= phased {
+	if r.version.Minor >= upgradePhasesSince {
 		tag = "upgrade"
 	}
 	r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n", tag)
 	r.Printf("[%s] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n", tag)
-	target, err := r.configured()
+	target, err := r.configuredRelease()
 	if err != nil {
 		return err
 	}
 	preflight, phase := "upgrade/preflight", "upgrade/control-plane"
-	if r.version.Minor < phased {
+	if r.version.Minor < upgradePhasesSince {
 		preflight, phase = "preflight", "upgrade"
 	}
 	if r.version.Minor >= 19 { // upgrade node has a preflight phase since v1.19 (cmd/phases/upgrade/node/preflight.go)
@@ -79,20 +79,20 @@ func (r *run) upgradeNode() error {
 		r.Printf("[%s] Skipping phase. Not a control plane node.\n", phase)
 	} else {
 		u.pullImages()
-		if err := u.instance(); err != nil {
+		if err := u.upgradeInstance(); err != nil {
 			return err
 		}
 	}
-	if err := u.writeKubeletConfig(); err != nil || r.is("dry-run") {
+	if err := u.writeKubeletConfig(); err != nil || r.boolFlag("dry-run") {
 		return err
 	}
-	if r.version.Minor < phased {
+	if r.version.Minor < upgradePhasesSince {
 		r.Printf("[upgrade] The configuration for this node was successfully updated!\n[upgrade] Now you should go ahead " +
 			"and upgrade the kubelet package using your package manager.\n")
 		return nil
 	}
 	if control {
-		return u.addons()
+		return u.upgradeAddons()
 	}
 	for _, name := range addonNames {
 		u.Printf("[upgrade/addon] Skipping the addon/%s phase. Not a control plane node.\n", name)
@@ -101,38 +101,38 @@ func (r *run) upgradeNode() error {
 }
 
 // upgradeControlPlane upgrades the static pods of an additional control plane node (cmd/upgrade/node.go, up to v1.15).
-func (r *run) upgradeControlPlane() error {
+func (r *invocation) upgradeControlPlane() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
 	r.Printf("[upgrade] Reading configuration from the cluster...\n[upgrade] FYI: You can look at this config file with "+
 		"'%s'\n", configCommand)
-	target, err := r.configured()
+	target, err := r.configuredRelease()
 	if err != nil {
 		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 	}
-	return (&upgrade{r, target}).instance()
+	return (&upgrade{r, target}).upgradeInstance()
 }
 
 // upgradeInstance upgrades the static pods of one control plane instance, printing this release's messages.
-func (u *upgrade) instance() error {
-	if u.is("dry-run") {
-		return u.dryControl()
+func (u *upgrade) upgradeInstance() error {
+	if u.boolFlag("dry-run") {
+		return u.dryRunStaticPods()
 	}
-	if u.version.Minor < phased {
+	if u.version.Minor < upgradePhasesSince {
 		u.Printf("[upgrade] Upgrading your Static Pod-hosted control plane instance to version %q...\n", u.target.Version())
 	}
-	if err := u.control(); err != nil {
+	if err := u.upgradeStaticPods(); err != nil {
 		err = fmt.Errorf("couldn't complete the static pod upgrade: %w", err)
 		if u.version.Minor < 15 {
 			return err
 		}
 		return wrapPhase("control-plane", err)
-	} else if u.version.Minor >= phased {
+	} else if u.version.Minor >= upgradePhasesSince {
 		return nil
 	}
 	if u.version.AddonsAfterControlPlane {
-		if err := u.addons(); err != nil {
+		if err := u.upgradeAddons(); err != nil {
 			return fmt.Errorf("failed to perform addons upgrade: %w", err)
 		}
 	}
@@ -142,8 +142,8 @@ func (u *upgrade) instance() error {
 
 // configuredRelease returns the Kubernetes release in the cluster's configuration, which is the one it was last
 // upgraded to.
-func (r *run) configured() (*api.Release, error) {
-	cluster, err := r.configuration()
+func (r *invocation) configuredRelease() (*api.Release, error) {
+	cluster, err := r.clusterConfiguration()
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func upgradeNodeAdvice() program.Advice {
 
 // upgradeNodeConfig implements kubeadm upgrade node config, which writes the configuration for a given kubelet version
 // (cmd/upgrade/node.go, v1.13).
-func (r *run) upgradeNodeConfig() error {
+func (r *invocation) upgradeNodeConfig() error {
 	if !r.version.UpgradeNodeConfigCommand {
 		if r.flags.Changed("kubelet-version") {
 			r.Failf(0, "Flag --kubelet-version has been deprecated, This flag is deprecated and will be removed in a "+
@@ -169,10 +169,10 @@ func (r *run) upgradeNodeConfig() error {
 		r.advice = upgradeNodeAdvice()
 		return errors.New(`unknown command "config" for "kubeadm upgrade node"`)
 	}
-	if r.text("kubelet-version") == "" {
+	if r.stringFlag("kubelet-version") == "" {
 		return errors.New("the --kubelet-version argument is required")
 	}
-	target, err := semantic(r.text("kubelet-version"))
+	target, err := parseFullVersion(r.stringFlag("kubelet-version"))
 	if err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (r *run) upgradeNodeConfig() error {
 	name := config.KubeletConfigMap(target)
 	r.Printf("[kubelet] Downloading configuration for the kubelet from the %q ConfigMap in the kube-system "+
 		"namespace\n", name)
-	if _, err := r.get(api.ConfigMaps, metav1.NamespaceSystem, name); err != nil {
+	if _, err := r.getObject(api.ConfigMaps, metav1.NamespaceSystem, name); err != nil {
 		if api.IsNotFound(err) {
 			r.advice.Reason = fmt.Sprintf("the upgrade of the control plane creates this ConfigMap; first run "+
 				"kubeadm upgrade apply %s on a control plane node", target.Version())
@@ -198,7 +198,7 @@ func (r *run) upgradeNodeConfig() error {
 	return nil
 }
 
-func (r *run) writeFile(path, text string) error {
+func (r *invocation) writeFile(path, text string) error {
 	if err := r.Env.Machine.Disk().Write(path, hardware.Bytes(text)); err != nil {
 		return fmt.Errorf("failed to write %q: %w", path, err)
 	}
@@ -208,7 +208,7 @@ func (r *run) writeFile(path, text string) error {
 // writeKubeletConfig implements the kubelet-config phase. It rewrites the configuration file, which the kubelet reads
 // on its next restart.
 func (u *upgrade) writeKubeletConfig() error {
-	if u.is("dry-run") {
+	if u.boolFlag("dry-run") {
 		u.Printf("[dryrun] Would write file %q with content:\n\t%s\n", kubeletConfigFile,
 			strings.ReplaceAll(strings.TrimSpace(kubeletConfig), "\n", "\n\t"))
 		return nil
@@ -227,7 +227,7 @@ func (u *upgrade) writeKubeletConfig() error {
 		return err
 	}
 	u.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
-	if u.version.Minor >= phased {
+	if u.version.Minor >= upgradePhasesSince {
 		u.Printf("[upgrade/kubelet-config] The kubelet configuration for this node was successfully upgraded!\n")
 	}
 	return nil
@@ -237,11 +237,11 @@ func (u *upgrade) writeKubeletConfig() error {
 // phases/upgrade/postupgrade.go): the "master" label and taint are replaced by "control-plane" in four steps, one per
 // release.
 
-const emptyTaint = ":NoSchedule"
+const noScheduleSuffix = ":NoSchedule"
 
 // migrateRoleLabels performs this release's step, if any, of the migration from "master" to "control-plane". It fails
 // if a Node cannot be updated within a minute.
-func (u *upgrade) renameRoles() error {
+func (u *upgrade) migrateRoleLabels() error {
 	master, plane := api.LabelMaster, api.LabelControlPlane
 	selected := master
 	var change func(*corev1.Node)
@@ -262,7 +262,7 @@ func (u *upgrade) renameRoles() error {
 			return err
 		}
 		u.Printf("[upgrade/postupgrade] Adding the new taint %s to all control plane Nodes. After this step both taints "+
-			"%[1]s and %s should be present on control plane Nodes.\n", plane+emptyTaint, master+emptyTaint)
+			"%[1]s and %s should be present on control plane Nodes.\n", plane+noScheduleSuffix, master+noScheduleSuffix)
 		selected, change = plane, func(n *corev1.Node) {
 			taint := corev1.Taint{Key: plane, Effect: corev1.TaintEffectNoSchedule}
 			if !slices.Contains(n.Spec.Taints, taint) {
@@ -271,7 +271,7 @@ func (u *upgrade) renameRoles() error {
 		}
 	default:
 		u.Printf("[upgrade/postupgrade] Removing the old taint %s from all control plane Nodes. After this step only the %s "+
-			"taint will be present on control plane Nodes.\n", master+emptyTaint, plane+emptyTaint)
+			"taint will be present on control plane Nodes.\n", master+noScheduleSuffix, plane+noScheduleSuffix)
 		selected, change = plane, func(n *corev1.Node) {
 			n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool {
 				return t.Key == master && t.Value == "" && t.Effect == corev1.TaintEffectNoSchedule
@@ -283,18 +283,18 @@ func (u *upgrade) renameRoles() error {
 
 // patchNodes applies change to every Node that has the given label.
 func (u *upgrade) patchNodes(label string, change func(*corev1.Node)) error {
-	nodes, err := u.nodes()
+	nodes, err := u.listNodes()
 	if err != nil {
 		return fmt.Errorf("could not list nodes labeled with %q: %w", label, err)
 	}
-	if u.is("dry-run") {
+	if u.boolFlag("dry-run") {
 		return nil
 	}
 	for _, node := range nodes {
 		if value, ok := node.Labels[label]; !ok || value != "" {
 			continue
 		}
-		u.until(time.Minute, pollEvery, func() bool {
+		u.pollUntil(time.Minute, apiRetryInterval, func() bool {
 			var now *corev1.Node
 			if now, err = api.GetObject[*corev1.Node](u.proc, u.client, "", node.Name); err != nil {
 				return false

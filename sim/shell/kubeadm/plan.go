@@ -14,9 +14,9 @@ import (
 
 // upgradePlan implements kubeadm upgrade plan. It shows what an upgrade to kubeadm's own release, or to the newest
 // patch of the cluster's release, would change (cmd/upgrade/plan.go, phases/upgrade/compute.go).
-func (r *run) plan() error {
+func (r *invocation) upgradePlan() error {
 	u := &upgrade{r, r.version}
-	if r.version.Minor < phased {
+	if r.version.Minor < upgradePhasesSince {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade] Making sure the cluster is healthy:\n")
 	} else {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade/config] Reading configuration from the " +
@@ -25,17 +25,17 @@ func (r *run) plan() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	if err := r.supported(r.configTag()); err != nil {
+	if err := r.checkClusterSupported(r.configTag()); err != nil {
 		return err
 	}
-	if r.version.Minor >= phased {
+	if r.version.Minor >= upgradePhasesSince {
 		r.Printf("[upgrade] Running cluster health checks\n")
 	}
 	if err := u.checkHealth(); err != nil {
 		return err
 	}
 	r.Printf("[upgrade] Fetching available versions to upgrade to\n")
-	now, shown, err := u.current()
+	now, shown, err := u.currentVersion()
 	if err != nil {
 		return err
 	}
@@ -48,13 +48,13 @@ func (r *run) plan() error {
 		}
 		return nil
 	}
-	return u.available(now)
+	return u.printAvailableUpgrade(now)
 }
 
 // currentVersion returns the cluster's version and its display form. Before v1.30 this is the version of the responding
 // API server. Since then it is the newest among all API servers, with a warning if they differ
 // (phases/upgrade/compute.go).
-func (u *upgrade) current() (now *api.Release, shown string, err error) {
+func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
 	if u.version.Minor < 30 {
 		if now, err = u.clusterVersion(); err != nil {
 			return nil, "", err
@@ -104,15 +104,15 @@ func (u *upgrade) current() (now *api.Release, shown string, err error) {
 
 // perNodePlanSince is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
 // version.
-const perNode = 31
+const perNodePlanSince = 31
 
 // printAvailableUpgrade prints each component's current and target version.
-func (u *upgrade) available(now *api.Release) error {
-	nodes, err := u.nodes()
+func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
+	nodes, err := u.listNodes()
 	if err != nil {
 		return err
 	}
-	dns, err := u.installer(u.target).DeployedDNS() // an empty version is printed as an empty cell
+	dns, err := u.installer(u.target).DeployedDNSVersion() // an empty version is printed as an empty cell
 	if err != nil {
 		return fmt.Errorf("[upgrade/versions] FATAL: %w", err)
 	}
@@ -124,8 +124,8 @@ func (u *upgrade) available(now *api.Release) error {
 	if now.Minor == u.target.Minor {
 		what = fmt.Sprintf("version in the v1.%d series", now.Minor)
 	}
-	if u.version.Minor < perNode {
-		u.summed(w, now, nodes, what, dns)
+	if u.version.Minor < perNodePlanSince {
+		u.printSummaryPlan(w, now, nodes, what, dns)
 	} else {
 		fmt.Fprintln(w, "COMPONENT\tNODE\tCURRENT\tTARGET")
 		for _, n := range nodes {
@@ -145,7 +145,7 @@ func (u *upgrade) available(now *api.Release) error {
 				}
 			}
 		}
-		for _, component := range controlPlane {
+		for _, component := range controlPlaneComponents {
 			row(component, to)
 		}
 		fmt.Fprintf(w, "kube-proxy\t\t%s\t%s\nCoreDNS\t\t%s\t%s\n", strings.TrimPrefix(now.Version(), "v"), to, dns,
@@ -156,7 +156,7 @@ func (u *upgrade) available(now *api.Release) error {
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
 		"%s\n\n%s\n\n", to, separator)
 	if u.version.Minor >= 19 {
-		u.configs(w)
+		u.printComponentConfigs(w)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (u *upgrade) available(now *api.Release) error {
 const separator = "_____________________________________________________________________"
 
 // printComponentConfigs prints the table showing that the component configs need no manual upgrade.
-func (u *upgrade) configs(w *tabwriter.Writer) {
+func (u *upgrade) printComponentConfigs(w *tabwriter.Writer) {
 	u.Printf("\nThe table below shows the current state of component configs as understood by this " +
 		"version of kubeadm.\n" +
 		"Configs that have a \"yes\" mark in the \"MANUAL UPGRADE REQUIRED\" column require manual config upgrade or\n" +
@@ -178,7 +178,7 @@ func (u *upgrade) configs(w *tabwriter.Writer) {
 
 // printSummaryPlan prints the upgrade plan of older releases, which counts kubelets by version instead of listing
 // nodes.
-func (u *upgrade) summed(w *tabwriter.Writer, now *api.Release, nodes []*corev1.Node, what, dns string) {
+func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes []*corev1.Node, what, dns string) {
 	to, header := u.target.Version(), "COMPONENT\tCURRENT\tTARGET"
 	names := []string{"kubelet", apiServer, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
 	if u.version.Minor < 21 {

@@ -13,22 +13,22 @@ import (
 // modules, which simulated machines always pass.
 
 // checkResult is the outcome of a preflight check. Its name is the one used by --ignore-preflight-errors.
-type check struct {
+type checkResult struct {
 	name string
 	err  error // nil if the check passed
 }
 
 // preflight implements the preflight phase.
 func (i *initialization) preflight() error {
-	i.say("[preflight] running pre-flight checks", "[preflight] Running pre-flight checks")
-	if err := i.judgeChecks(i.checks()); err != nil {
+	i.printVersioned("[preflight] running pre-flight checks", "[preflight] Running pre-flight checks")
+	if err := i.reportChecks(i.runPreflightChecks()); err != nil {
 		return err
 	}
 	tag := "preflight"
-	if i.version.Minor < worded {
+	if i.version.Minor < initPhasesSince {
 		tag = "preflight/images"
 	}
-	if i.dry {
+	if i.dryRun {
 		i.Printf("[%s] Would pull the required images (like 'kubeadm config images pull')\n", tag)
 		return nil
 	}
@@ -44,15 +44,15 @@ func (i *initialization) preflight() error {
 }
 
 // runPreflightChecks runs the checks for the first control plane node and returns their results in order.
-func (i *initialization) checks() []check {
+func (i *initialization) runPreflightChecks() []checkResult {
 	ports, disk := []int{6443, 10259, 10257}, i.Env.Machine.Disk()
 	if i.version.InsecureManagerPorts {
 		ports = []int{6443, 10251, 10252}
 	}
-	var list []check
+	var list []checkResult
 	port := func(n int) {
-		list = append(list, check{name: fmt.Sprintf("Port-%d", n)})
-		if i.listens(n) {
+		list = append(list, checkResult{name: fmt.Sprintf("Port-%d", n)})
+		if i.isPortInUse(n) {
 			list[len(list)-1].err = fmt.Errorf("Port %d is in use", n)
 		}
 	}
@@ -60,9 +60,9 @@ func (i *initialization) checks() []check {
 		port(n)
 	}
 	for _, component := range []string{apiServer, "kube-controller-manager", "kube-scheduler", "etcd"} {
-		list = append(list, available(disk, manifestDir+component+".yaml"))
+		list = append(list, checkFileAvailable(disk, manifestDir+component+".yaml"))
 	}
-	version := check{name: "KubeletVersion"}
+	version := checkResult{name: "KubeletVersion"}
 	if kubelet := packages.Release(i.Env.Machine, "kubelet"); kubelet != nil && kubelet.Minor > i.release.Minor {
 		version.err = fmt.Errorf("the kubelet version is higher than the control plane version. This is not a supported "+
 			"version skew and may lead to a malfunctional cluster. Kubelet version: %q Control plane version: %q",
@@ -72,16 +72,16 @@ func (i *initialization) checks() []check {
 	port(10250)
 	port(2379)
 	port(2380)
-	data := check{name: pathName("DirAvailable", etcdData)}
-	if len(disk.Entries(etcdData)) > 0 {
-		data.err = fmt.Errorf("%s is not empty", etcdData)
+	data := checkResult{name: pathCheckName("DirAvailable", etcdDataDir)}
+	if len(disk.Entries(etcdDataDir)) > 0 {
+		data.err = fmt.Errorf("%s is not empty", etcdDataDir)
 	}
 	return append(list, data)
 }
 
 // checkFileAvailable checks that no file exists at path.
-func available(disk *hardware.Disk, path string) check {
-	c := check{name: pathName("FileAvailable", path)}
+func checkFileAvailable(disk *hardware.Disk, path string) checkResult {
+	c := checkResult{name: pathCheckName("FileAvailable", path)}
 	if disk.Exists(path) {
 		c.err = fmt.Errorf("%s already exists", path)
 	}
@@ -89,11 +89,13 @@ func available(disk *hardware.Disk, path string) check {
 }
 
 // pathCheckName returns the name of a check on a path, such as FileAvailable--etc-kubernetes-kubelet.conf.
-func pathName(check, path string) string { return check + "-" + strings.ReplaceAll(path, "/", "-") }
+func pathCheckName(check, path string) string {
+	return check + "-" + strings.ReplaceAll(path, "/", "-")
+}
 
 // reportChecks returns an error listing all failed checks. Those named by --ignore-preflight-errors are only printed as
 // warnings (RunChecks).
-func (r *run) judgeChecks(checks []check) error {
+func (r *invocation) reportChecks(checks []checkResult) error {
 	ignored, _ := r.flags.GetStringSlice("ignore-preflight-errors") // cannot fail: the flag is always defined
 	var fatal strings.Builder
 	for _, c := range checks {
@@ -113,11 +115,11 @@ func (r *run) judgeChecks(checks []check) error {
 	if fatal.Len() == 0 {
 		return nil
 	}
-	told := fmt.Sprintf("[preflight] Some fatal errors occurred:\n%s[preflight] If you know what you are doing, you can "+
+	message := fmt.Sprintf("[preflight] Some fatal errors occurred:\n%s[preflight] If you know what you are doing, you can "+
 		"make a check non-fatal with `--ignore-preflight-errors=...`", fatal.String())
 	if r.version.Minor >= 34 { // since v1.34, the failures are printed separately from the final error
-		r.Failf(0, "%s", told)
-		return &failure{exitError, errPreflight}
+		r.Failf(0, "%s", message)
+		return &statusError{exitError, errPreflight}
 	}
-	return &failure{exitPreflight, fmt.Errorf("%s", told)}
+	return &statusError{exitPreflight, fmt.Errorf("%s", message)}
 }

@@ -19,34 +19,34 @@ import (
 )
 
 const (
-	manifestDir = phases.ManifestDir + "/"
-	apiServer   = "kube-apiserver"
-	hashOf      = "kubernetes.io/config.hash"
+	manifestDir          = phases.ManifestDir + "/"
+	apiServer            = "kube-apiserver"
+	configHashAnnotation = "kubernetes.io/config.hash"
 	// manifestTimeout is kubeadm's UpgradeManifestTimeout (constants.go).
-	manifestWithin = 5 * time.Minute
+	manifestTimeout = 5 * time.Minute
 )
 
 // controlPlaneComponents lists the components in upgrade order (constants.ControlPlaneComponents). etcd is upgraded
 // before them.
-var controlPlane = []string{apiServer, "kube-controller-manager", "kube-scheduler"}
+var controlPlaneComponents = []string{apiServer, "kube-controller-manager", "kube-scheduler"}
 
 // upgradeStaticPods upgrades this machine's static pods one at a time (StaticPodControlPlane). If one fails, the old
 // manifests are restored.
-func (u *upgrade) control() error {
+func (u *upgrade) upgradeStaticPods() error {
 	to := u.target.Version()
-	if u.version.Minor >= phased {
+	if u.version.Minor >= upgradePhasesSince {
 		u.Printf("[upgrade/control-plane] Upgrading your static Pod-hosted control plane to version %q (timeout: "+
 			"5m0s)...\n", to)
 	}
-	cluster, err := u.configuration()
+	cluster, err := u.clusterConfiguration()
 	if err != nil {
 		return err
 	}
-	s := u.newSwap()
-	if s.hashes, err = s.hashesOf(controlPlane...); err != nil {
+	s := u.newManifestUpgrader()
+	if s.hashes, err = s.waitForHashes(controlPlaneComponents...); err != nil {
 		return err
 	}
-	pods := u.onNode(cluster, u.target).Pods()
+	pods := u.phaseNode(cluster, u.target).Pods()
 	s.stacked = len(pods) > 0 && pods[0].Component == etcdName
 	var members *etcd.Client
 	if s.stacked {
@@ -68,22 +68,22 @@ func (u *upgrade) control() error {
 	}
 	for _, pod := range pods {
 		if pod.Component == apiServer {
-			s.serverChanges = u.version.Minor >= restartsEtcd && !s.same(pod)
+			s.serverChanges = u.version.Minor >= restartsEtcdSince && !s.isManifestUnchanged(pod)
 		}
 	}
 	for _, pod := range pods {
 		switch {
 		case pod.Component != etcdName:
-			err = s.component(pod)
-		case s.is("etcd-upgrade"):
-			err = s.etcd(pod, members)
+			err = s.upgradeComponent(pod)
+		case s.boolFlag("etcd-upgrade"):
+			err = s.upgradeEtcd(pod, members)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	u.Env.Machine.Disk().Remove(s.temp) // the backup directories are kept
-	if u.version.Minor >= phased {
+	if u.version.Minor >= upgradePhasesSince {
 		u.Printf("[upgrade/control-plane] The control plane instance for this node was successfully upgraded!\n")
 	}
 	return nil
@@ -91,10 +91,10 @@ func (u *upgrade) control() error {
 
 // restartsEtcdSince is the first minor release that restarts etcd even if its manifest is unchanged, because its
 // certificates are renewed along with the API server's.
-const restartsEtcd = 31
+const restartsEtcdSince = 31
 
 // manifestUpgrader replaces the static pod manifests during an upgrade and can roll them back.
-type swap struct {
+type manifestUpgrader struct {
 	*upgrade
 	temp, backup, etcdBackup string            // directories for the new manifests, the old manifests and the etcd data backup
 	hashes                   map[string]string // the hash of each component's manifest before the upgrade
@@ -104,10 +104,10 @@ type swap struct {
 }
 
 // newManifestUpgrader creates the working directories of an upgrade (NewKubeStaticPodPathManagerUsingTempDirs).
-func (u *upgrade) newSwap() *swap {
+func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 	const dir = "/etc/kubernetes/tmp/kubeadm-"
 	stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
-	s := &swap{upgrade: u, temp: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
+	s := &manifestUpgrader{upgrade: u, temp: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
 		backup: dir + "backup-manifests-" + stamp, etcdBackup: dir + "backup-etcd-" + stamp}
 	for _, made := range []string{s.temp, s.backup, s.etcdBackup} {
 		u.Env.Machine.Disk().MakeDir(made)
@@ -116,33 +116,33 @@ func (u *upgrade) newSwap() *swap {
 }
 
 // isManifestUnchanged reports whether the manifest on disk already equals the pod's new one.
-func (s *swap) same(pod *phases.StaticPod) bool {
+func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) bool {
 	current, _ := s.Env.Machine.Disk().ReadFile(pod.Path())
 	return string(current) == string(pod.Manifest().Text())
 }
 
 // upgradeComponent upgrades one static pod, like kubeadm's function of the same name.
-func (s *swap) component(pod *phases.StaticPod) error {
+func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	name := pod.Component
 	path := pod.Path()
 	disk := s.Env.Machine.Disk()
 	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
-	equal := s.same(pod)
+	equal := s.isManifestUnchanged(pod)
 	if equal && !(name == etcdName && s.serverChanges) {
 		s.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
 		return nil
 	}
-	if err := s.renewFor(name); err != nil {
+	if err := s.renewCertificates(name); err != nil {
 		return s.rollback(name, err)
 	}
 	old := s.backup + "/" + name + ".yaml"
-	switch told := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
+	switch movingMessage := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
 	case equal:
 		s.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
-	case s.version.Minor < perNode:
+	case s.version.Minor < perNodePlanSince:
 		s.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
 	default:
-		s.Printf(told, path, old)
+		s.Printf(movingMessage, path, old)
 	}
 	s.proc.Scope().Emit(sim.Event{Level: sim.Story, Reason: "Upgrading", Machine: s.Env.Machine.Name, Component: "kubeadm",
 		Object: "pod/kube-system/" + name + "-" + s.Env.Machine.Name, Message: "kubeadm replaces " + name,
@@ -158,16 +158,16 @@ func (s *swap) component(pod *phases.StaticPod) error {
 		return s.rollback(name, err)
 	}
 	wait := "This can take up to 5m0s"
-	if s.version.Minor < perNode {
+	if s.version.Minor < perNodePlanSince {
 		wait = "This might take a minute or longer depending on the component/version gap (timeout 5m0s)"
 	}
 	s.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
 	if !equal {
-		if err := s.hashChange(name); err != nil {
+		if err := s.waitForHashChange(name); err != nil {
 			return s.rollback(name, err)
 		}
 	}
-	if err := s.running(name); err != nil {
+	if err := s.waitForPodsRunning(name); err != nil {
 		return s.rollback(name, err)
 	}
 	s.Printf("[upgrade/staticpods] Component %q upgraded successfully!\n", name)
@@ -176,34 +176,34 @@ func (s *swap) component(pod *phases.StaticPod) error {
 
 // upgradeEtcd upgrades this machine's etcd member, provided that all members are healthy, and waits for it to become
 // available (performEtcdStaticPodUpgrade).
-func (s *swap) etcd(pod *phases.StaticPod, members *etcd.Client) error {
+func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Client) error {
 	if err := members.CheckHealth(); err != nil {
 		return fmt.Errorf("etcd cluster is not healthy: %w", err)
 	}
 	disk := s.Env.Machine.Disk()
-	if err := disk.CopyDir(disk, etcdData, s.etcdBackup+"/etcd"); err != nil { // kubeadm runs cp -r into an existing directory, hence the subdirectory
+	if err := disk.CopyDir(disk, etcdDataDir, s.etcdBackup+"/etcd"); err != nil { // kubeadm runs cp -r into an existing directory, hence the subdirectory
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
-	installed := s.etcdInstalled()
+	installed := s.installedEtcdVersion()
 	switch order := compareVersions(s.target.Etcd, installed); {
 	case order < 0:
 		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
 			"currently installed %q. Skipping etcd upgrade\n", s.target.Etcd, installed)
 		return nil
-	case order == 0 && s.version.Minor < comparesManifests:
+	case order == 0 && s.version.Minor < comparesEtcdManifestsSince:
 		return nil
 	}
-	hashes, err := s.hashesOf(etcdName)
+	hashes, err := s.waitForHashes(etcdName)
 	if err != nil {
 		return err
 	}
 	s.hashes[etcdName] = hashes[etcdName]
-	if err := s.component(pod); err != nil {
+	if err := s.upgradeComponent(pod); err != nil {
 		s.Printf("[upgrade/etcd] Failed to upgrade etcd: %v\n", err)
-		if lost := s.awaitPrevious(members); lost != nil {
+		if lost := s.waitForPreviousEtcd(members); lost != nil {
 			s.restoreData()
-			if lost := s.awaitPrevious(members); lost != nil {
-				return s.lostEtcd(lost)
+			if lost := s.waitForPreviousEtcd(members); lost != nil {
+				return s.etcdRollbackError(lost)
 			}
 		}
 		s.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
@@ -215,13 +215,13 @@ func (s *swap) etcd(pod *phases.StaticPod, members *etcd.Client) error {
 		return fmt.Errorf("fatal error creating etcd client: %w", err)
 	}
 	s.Printf("[upgrade/etcd] Waiting for etcd to become available\n")
-	if err := renewed.WaitAvailable(etcdTries, etcdEvery); err != nil {
+	if err := renewed.WaitAvailable(etcdHealthRetries, etcdHealthRetryInterval); err != nil {
 		s.Printf("[upgrade/etcd] Failed to healthcheck etcd: %v\n", err)
 		s.restoreData()
 		s.Printf("[upgrade/etcd] Rolling back etcd manifest\n")
 		_ = s.rollback(etcdName, err) // rollback only wraps the error that it is given
-		if lost := s.awaitPrevious(members); lost != nil {
-			return s.lostEtcd(lost)
+		if lost := s.waitForPreviousEtcd(members); lost != nil {
+			return s.etcdRollbackError(lost)
 		}
 		s.Printf("[upgrade/etcd] Etcd was rolled back and is now available\n")
 		return fmt.Errorf("fatal error upgrading local etcd cluster, rolled the state back to pre-upgrade state: %w", err)
@@ -233,14 +233,14 @@ const (
 	etcdName = "etcd"
 	// comparesEtcdManifestsSince is the first minor release that upgrades etcd when its manifest changes but its version
 	// does not.
-	comparesManifests = 20
+	comparesEtcdManifestsSince = 20
 	// The number of etcd health checks after an upgrade and the delay between them (retries and retryInterval upstream).
-	etcdTries = 10
-	etcdEvery = 15 * time.Second
+	etcdHealthRetries       = 10
+	etcdHealthRetryInterval = 15 * time.Second
 )
 
 // installedEtcdVersion returns the image tag in etcd's manifest.
-func (s *swap) etcdInstalled() string {
+func (s *manifestUpgrader) installedEtcdVersion() string {
 	text, _ := s.Env.Machine.Disk().ReadFile(manifestDir + "etcd.yaml")
 	_, after, _ := strings.Cut(string(text), "image: ")
 	image, _, _ := strings.Cut(after, "\n")
@@ -260,9 +260,9 @@ func compareVersions(a, b string) int {
 }
 
 // waitForPreviousEtcd waits until etcd is healthy again with its old manifest.
-func (s *swap) awaitPrevious(members *etcd.Client) error {
+func (s *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
 	s.Printf("[upgrade/etcd] Waiting for previous etcd to become available\n")
-	err := members.WaitAvailable(etcdTries, etcdEvery)
+	err := members.WaitAvailable(etcdHealthRetries, etcdHealthRetryInterval)
 	if err != nil {
 		s.Printf("[upgrade/etcd] Failed to healthcheck previous etcd: %v\n", err)
 	}
@@ -271,32 +271,32 @@ func (s *swap) awaitPrevious(members *etcd.Client) error {
 
 // restoreData copies the etcd data backup back, like rollbackEtcdData. Because `cp -r` is given an existing directory,
 // the copy ends up in a subdirectory and has no effect on etcd.
-func (s *swap) restoreData() {
+func (s *manifestUpgrader) restoreData() {
 	s.Printf("[upgrade/etcd] Rolling back etcd data\n")
 	_, name := path.Split(s.etcdBackup)
-	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackup, etcdData+"/"+name) == nil {
+	if disk := s.Env.Machine.Disk(); disk.CopyDir(disk, s.etcdBackup, etcdDataDir+"/"+name) == nil {
 		s.Printf("[upgrade/etcd] Etcd data rollback successful\n")
 	}
 }
 
-func (s *swap) lostEtcd(err error) error {
+func (s *manifestUpgrader) etcdRollbackError(err error) error {
 	return fmt.Errorf("fatal error rolling back local etcd cluster manifest, the backup of etcd database is stored "+
 		"here:(%s): %w", s.etcdBackup, err)
 }
 
 // renewCertificates renews the certificates of a component as part of its upgrade.
-func (s *swap) renewFor(component string) error {
-	if s.version.Minor < 15 || !s.is("certificate-renewal") {
+func (s *manifestUpgrader) renewCertificates(component string) error {
+	if s.version.Minor < 15 || !s.boolFlag("certificate-renewal") {
 		return nil
 	}
 	all := s.credentials()
-	for _, name := range certificatesOf[component] {
+	for _, name := range componentCertificates[component] {
 		if name == "apiserver-etcd-client" && !s.stacked {
 			continue
 		}
 		s.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
 		c := all[slices.IndexFunc(all, func(c credential) bool { return c.name == name })]
-		if err := c.renew(s.run); err != nil {
+		if err := c.renew(s.invocation); err != nil {
 			return fmt.Errorf("failed to renew certificates for component %q: %w", component, err)
 		}
 	}
@@ -304,22 +304,22 @@ func (s *swap) renewFor(component string) error {
 }
 
 // mirrorPodHash returns the manifest hash recorded on a component's mirror pod.
-func (s *swap) hash(component string) (string, error) {
-	pod, err := s.get(api.Pods, metav1.NamespaceSystem, component+"-"+s.node)
+func (s *manifestUpgrader) mirrorPodHash(component string) (string, error) {
+	pod, err := s.getObject(api.Pods, metav1.NamespaceSystem, component+"-"+s.node)
 	if err != nil {
 		return "", fmt.Errorf("failed to obtain static Pod hash for component %s on Node %s: %w", component, s.node, err)
 	}
-	return pod.GetAnnotations()[hashOf], nil
+	return pod.GetAnnotations()[configHashAnnotation], nil
 }
 
 // waitForHashes waits up to five minutes for each component's mirror pod and returns their hashes
 // (WaitForStaticPodControlPlaneHashes).
-func (s *swap) hashesOf(components ...string) (map[string]string, error) {
+func (s *manifestUpgrader) waitForHashes(components ...string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, name := range components {
 		var err error
-		if !s.until(manifestWithin, pollEvery, func() bool {
-			found[name], err = s.hash(name)
+		if !s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
+			found[name], err = s.mirrorPodHash(name)
 			return err == nil
 		}) {
 			return nil, err
@@ -329,34 +329,34 @@ func (s *swap) hashesOf(components ...string) (map[string]string, error) {
 }
 
 // waitForHashChange waits until the kubelet has replaced a component's mirror pod (WaitForStaticPodHashChange).
-func (s *swap) hashChange(component string) error {
+func (s *manifestUpgrader) waitForHashChange(component string) error {
 	var err error
-	if s.until(manifestWithin, pollEvery, func() bool {
+	if s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
 		var now string
-		now, err = s.hash(component)
+		now, err = s.mirrorPodHash(component)
 		return err == nil && now != s.hashes[component]
 	}) || err != nil {
 		return err
 	}
 	return fmt.Errorf("static Pod hash for component %s on Node %s did not change after %v: %w", component, s.node,
-		manifestWithin, errCondition)
+		manifestTimeout, errWaitTimeout)
 }
 
 // errWaitTimeout is returned when a wait times out without a more specific error, like wait.ErrWaitTimeout.
-var errCondition = errors.New("timed out waiting for the condition")
+var errWaitTimeout = errors.New("timed out waiting for the condition")
 
 // waitForPodsRunning waits until all pods of a component are running (WaitForPodsWithLabel).
-func (s *swap) running(component string) error {
-	told := -1
-	if s.until(manifestWithin, pollEvery, func() bool {
+func (s *manifestUpgrader) waitForPodsRunning(component string) error {
+	lastCount := -1
+	if s.pollUntil(manifestTimeout, apiRetryInterval, func() bool {
 		pods, _, err := api.ListObjects[*corev1.Pod](s.proc, s.client, metav1.NamespaceSystem, api.ListOptions{})
 		if err != nil {
 			return false
 		}
 		pods = slices.DeleteFunc(pods, func(p *corev1.Pod) bool { return p.Labels["component"] != component })
-		if len(pods) != told {
-			told = len(pods)
-			s.Printf("[apiclient] Found %d Pods for label selector component=%s\n", told, component)
+		if len(pods) != lastCount {
+			lastCount = len(pods)
+			s.Printf("[apiclient] Found %d Pods for label selector component=%s\n", lastCount, component)
 		}
 		return len(pods) > 0 && !slices.ContainsFunc(pods, func(p *corev1.Pod) bool {
 			return p.Status.Phase != corev1.PodRunning
@@ -364,12 +364,12 @@ func (s *swap) running(component string) error {
 	}) {
 		return nil
 	}
-	return errCondition
+	return errWaitTimeout
 }
 
 // rollback restores the old manifests after a component has failed. etcd's manifest is restored only if etcd itself
 // failed (rollbackOldManifests).
-func (s *swap) rollback(failed string, err error) error {
+func (s *manifestUpgrader) rollback(failed string, err error) error {
 	for _, name := range s.moved {
 		if name != etcdName || failed == etcdName {
 			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml") // cannot fail: the manifest was moved to the backup earlier

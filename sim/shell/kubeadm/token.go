@@ -21,22 +21,22 @@ import (
 
 const adminConf = phases.AdminConf
 
-func (r *run) createToken() error {
+func (r *invocation) createToken() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	token := r.here().NewToken()
-	if len(r.words) > 0 {
-		token = r.words[0]
+	token := r.localNode().NewToken()
+	if len(r.operands) > 0 {
+		token = r.operands[0]
 		if !validToken(token) {
-			return fmt.Errorf("the bootstrap token %q was not of the form %q", token, tokenForm)
+			return fmt.Errorf("the bootstrap token %q was not of the form %q", token, tokenPattern)
 		}
 	}
 	ttl, _ := r.flags.GetDuration("ttl") // cannot fail: the flag is always defined
-	if _, err := api.CreateObject(r.proc, r.client, r.here().Token(token, ttl, "")); err != nil {
+	if _, err := api.CreateObject(r.proc, r.client, r.localNode().TokenSecret(token, ttl, "")); err != nil {
 		return err
 	}
-	if !r.is("print-join-command") {
+	if !r.boolFlag("print-join-command") {
 		r.Printf("%s\n", token)
 		return nil
 	}
@@ -46,7 +46,7 @@ func (r *run) createToken() error {
 	}
 	r.Printf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s ",
 		strings.TrimPrefix(config.Server, "https://"), token, caHash(config.Authority))
-	if key := r.text("certificate-key"); key != "" {
+	if key := r.stringFlag("certificate-key"); key != "" {
 		r.Printf("--control-plane --certificate-key %s", key)
 	}
 	r.Printf("\n")
@@ -54,9 +54,9 @@ func (r *run) createToken() error {
 }
 
 // tokenPattern matches a bootstrap token (BootstrapTokenPattern in k8s.io/cluster-bootstrap token/api/types.go).
-const tokenForm = `\A([a-z0-9]{6})\.([a-z0-9]{16})\z`
+const tokenPattern = `\A([a-z0-9]{6})\.([a-z0-9]{16})\z`
 
-func validToken(token string) bool { return regexp.MustCompile(tokenForm).MatchString(token) }
+func validToken(token string) bool { return regexp.MustCompile(tokenPattern).MatchString(token) }
 
 // caHash returns the discovery hash of a cluster's CA. Simulated CAs have no real key, so the CA's name is hashed
 // instead.
@@ -65,7 +65,7 @@ func caHash(authority string) string {
 	return "sha256:" + hex.EncodeToString(sum[:])
 }
 
-func (r *run) listTokens() error {
+func (r *invocation) listTokens() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
@@ -102,20 +102,20 @@ func orNone(text string) string { return cmp.Or(text, "<none>") }
 
 // checkToken verifies that a bootstrap token exists in the cluster. It does not check expiry: the controller manager
 // deletes expired tokens, so the joining machine's clock is irrelevant.
-func (r *run) checkToken(token string) error {
+func (r *invocation) checkToken(token string) error {
 	id, secret, _ := strings.Cut(token, ".")
 	var found api.Object
 	var err error
-	r.until(discoveryWithin, discoveryEvery, func() bool {
-		found, err = r.get(api.Secrets, metav1.NamespaceSystem, phases.TokenPrefix+id)
-		return err == nil || !isConnection(err)
+	r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
+		found, err = r.getObject(api.Secrets, metav1.NamespaceSystem, phases.TokenPrefix+id)
+		return err == nil || !isConnectionError(err)
 	})
 	s, _ := found.(*corev1.Secret)
 	valid := s != nil && string(s.Data["token-secret"]) == secret
 	switch {
 	case valid:
 		return nil
-	case err != nil && isConnection(err):
+	case err != nil && isConnectionError(err):
 		return fmt.Errorf("couldn't validate the identity of the API Server: %w", err)
 	}
 	return fmt.Errorf("couldn't validate the identity of the API Server: could not find a JWS signature in the "+

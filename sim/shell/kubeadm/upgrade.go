@@ -22,22 +22,22 @@ import (
 
 // upgradePhasesSince is the first minor release whose upgrade commands consist of phases, which also changed their
 // messages.
-const phased = 32
+const upgradePhasesSince = 32
 
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
-	*run
+	*invocation
 	target *api.Release
 }
 
-func (r *run) apply() error {
+func (r *invocation) upgradeApply() error {
 	if err := r.configureUpgrade("apply"); err != nil {
 		return err
 	}
-	if len(r.words) != 1 {
-		return &failure{exitValidation, errors.New("missing one or more required arguments. Required arguments: [version]")}
+	if len(r.operands) != 1 {
+		return &statusError{exitValidation, errors.New("missing one or more required arguments. Required arguments: [version]")}
 	}
-	target, err := semantic(r.words[0])
+	target, err := parseFullVersion(r.operands[0])
 	if err != nil {
 		return err
 	}
@@ -45,31 +45,31 @@ func (r *run) apply() error {
 	if err := u.prepare(); err != nil {
 		return err
 	}
-	if r.version.Minor < phased {
+	if r.version.Minor < upgradePhasesSince {
 		r.Printf("[upgrade/apply] Upgrading your Static Pod-hosted control plane to version %q...\n", target.Version())
 	}
-	if r.is("dry-run") {
-		if err := u.dryControl(); err != nil {
+	if r.boolFlag("dry-run") {
+		if err := u.dryRunStaticPods(); err != nil {
 			return err
 		}
-		if err := u.renameRoles(); err != nil {
+		if err := u.migrateRoleLabels(); err != nil {
 			return err
 		}
-		u.dryFinish()
+		u.dryRunPostUpgrade()
 		return nil
 	}
-	if err := u.control(); err != nil && r.version.Minor < phased {
+	if err := u.upgradeStaticPods(); err != nil && r.version.Minor < upgradePhasesSince {
 		return fmt.Errorf("[upgrade/apply] FATAL: %w", err)
 	} else if err != nil {
 		return wrapPhase("control-plane", fmt.Errorf("couldn't complete the static pod upgrade: %w", err))
 	}
-	if err := u.renameRoles(); err != nil {
+	if err := u.migrateRoleLabels(); err != nil {
 		return err
 	}
-	if err := u.finish(); err != nil {
+	if err := u.postUpgrade(); err != nil {
 		return err
 	}
-	if r.version.Minor < phased {
+	if r.version.Minor < upgradePhasesSince {
 		r.Printf("\n[upgrade/successful] SUCCESS! Your cluster was upgraded to %q. Enjoy!\n\n[upgrade/kubelet] Now that "+
 			"your "+
 			"control plane is upgraded, please proceed with upgrading your kubelets if you haven't already done so.\n",
@@ -83,7 +83,7 @@ func (r *run) apply() error {
 }
 
 // parseFullVersion parses a version such as v1.36.0 or 1.36.0. It rejects releases that ksim does not know.
-func semantic(text string) (*api.Release, error) {
+func parseFullVersion(text string) (*api.Release, error) {
 	if strings.Count(text, ".") != 2 {
 		return nil, fmt.Errorf("couldn't parse version %q: %q is not a full version, as v1.36.0", text, text)
 	}
@@ -93,7 +93,7 @@ func semantic(text string) (*api.Release, error) {
 // prepare performs the steps before the first change: connecting, checking health and version policy, asking for
 // confirmation and pulling images.
 func (u *upgrade) prepare() error {
-	old, tag := u.version.Minor < phased, "upgrade"
+	old, tag := u.version.Minor < upgradePhasesSince, "upgrade"
 	if old {
 		tag = u.configTag()
 		u.Printf("[preflight] Running pre-flight checks.\n")
@@ -110,7 +110,7 @@ func (u *upgrade) prepare() error {
 		u.Printf("[upgrade] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n" +
 			"[upgrade] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n")
 	}
-	if err := u.supported(tag); err != nil {
+	if err := u.checkClusterSupported(tag); err != nil {
 		return err
 	}
 	if !old {
@@ -126,7 +126,7 @@ func (u *upgrade) prepare() error {
 	if old {
 		question = "[upgrade/confirm] Are you sure you want to proceed with the upgrade?"
 	}
-	if !u.is("yes") && !u.is("force") {
+	if !u.boolFlag("yes") && !u.boolFlag("force") {
 		if err := u.confirm(question); err != nil {
 			return err
 		}
@@ -137,8 +137,8 @@ func (u *upgrade) prepare() error {
 
 // checkClusterSupported rejects a cluster whose configured release this kubeadm cannot deploy, even with --force
 // (NormalizeKubernetesVersion in app/util/config/common.go).
-func (r *run) supported(tag string) error {
-	now, err := r.configured()
+func (r *invocation) checkClusterSupported(tag string) error {
+	now, err := r.configuredRelease()
 	if api.IsNotFound(err) { // as in kubeadm's enforceRequirements
 		r.Printf("[upgrade/config] In order to upgrade, a ConfigMap called \"kubeadm-config\" in the kube-system namespace " +
 			"must exist.\n[upgrade/config] Without this information, 'kubeadm upgrade' won't know how to configure your " +
@@ -157,7 +157,7 @@ func (r *run) supported(tag string) error {
 }
 
 // configTag returns the tag that prefixes configuration errors (enforceRequirements in cmd/upgrade/common.go).
-func (r *run) configTag() string {
+func (r *invocation) configTag() string {
 	if r.version.Minor < 30 {
 		return "upgrade/config"
 	}
@@ -171,15 +171,15 @@ const configCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 const pullTime = 15 * time.Second
 
 func (u *upgrade) pullImages() {
-	if u.is("dry-run") {
+	if u.boolFlag("dry-run") {
 		u.Printf("[upgrade/preflight] Would pull the required images (like 'kubeadm config images pull')\n")
 		return
 	}
 	if u.version.Minor < 15 {
-		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlane, []string{"etcd"}))
+		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlaneComponents, []string{"etcd"}))
 	} else {
 		tag := "upgrade/preflight"
-		if u.version.Minor < phased {
+		if u.version.Minor < upgradePhasesSince {
 			tag = "upgrade/prepull"
 		}
 		u.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%s] This might take a minute or two, "+
@@ -193,15 +193,15 @@ func (u *upgrade) pullImages() {
 }
 
 // configImages implements kubeadm config images list and pull.
-func (r *run) images() error {
+func (r *invocation) configImages() error {
 	release := r.version
-	if given := r.text("kubernetes-version"); given != "" {
+	if given := r.stringFlag("kubernetes-version"); given != "" {
 		var err error
-		if release, err = semantic(given); err != nil {
+		if release, err = parseFullVersion(given); err != nil {
 			return err
 		}
 	}
-	if len(r.words) != 1 || r.words[0] != "list" && r.words[0] != "pull" {
+	if len(r.operands) != 1 || r.operands[0] != "list" && r.operands[0] != "pull" {
 		return errors.New("missing subcommand; \"kubeadm config images\" is not meant to be run on its own")
 	}
 	registry := addons.RegistryOf(release)
@@ -209,7 +209,7 @@ func (r *run) images() error {
 		registry + "/kube-controller-manager:" + release.Version(), registry + "/kube-scheduler:" + release.Version(),
 		registry + "/kube-proxy:" + release.Version(), addons.DNSImage(registry, release),
 		registry + "/pause:" + release.Pause, registry + "/etcd:" + release.Etcd} {
-		if r.words[0] == "list" {
+		if r.operands[0] == "list" {
 			r.Printf("%s\n", image)
 			continue
 		}
@@ -222,11 +222,11 @@ func (r *run) images() error {
 var gitVersion = regexp.MustCompile(`"gitVersion": *"([^"]+)"`)
 
 // clusterVersion returns the version of the API server that responds to the request.
-func (r *run) clusterVersion() (*api.Release, error) {
+func (r *invocation) clusterVersion() (*api.Release, error) {
 	var resp *api.Response
 	var err error
-	r.until(time.Minute, time.Second, func() bool {
-		resp, err = r.client.Do(r.proc, &api.Request{Verb: api.Get, Path: "/version", Within: requestWithin})
+	r.pollUntil(time.Minute, time.Second, func() bool {
+		resp, err = r.client.Do(r.proc, &api.Request{Verb: api.Get, Path: "/version", Timeout: requestTimeout})
 		return err == nil
 	})
 	if err != nil {
@@ -242,7 +242,7 @@ func (r *run) clusterVersion() (*api.Release, error) {
 // enforcePolicy checks the version skew policy, like EnforceVersionPolicies (phases/upgrade/policy.go).
 func (u *upgrade) enforcePolicy() error {
 	what := "[upgrade/preflight] You have chosen to upgrade"
-	if u.version.Minor < phased {
+	if u.version.Minor < upgradePhasesSince {
 		what = "[upgrade/version] You have chosen to change"
 	}
 	to := u.target.Version()
@@ -288,7 +288,7 @@ func (u *upgrade) enforcePolicy() error {
 	if u.proc.Kernel().Broken("upgrade policy") {
 		return nil
 	}
-	err = u.judge(mandatory, skippable)
+	err = u.reportPolicyViolations(mandatory, skippable)
 	if err != nil {
 		u.advice = advice.RefusedUpgrade(u.Env.Machine, now, u.version, u.target)
 	}
@@ -296,9 +296,9 @@ func (u *upgrade) enforcePolicy() error {
 }
 
 // reportPolicyViolations returns an error for mandatory violations, and for skippable ones unless --force is set.
-func (u *upgrade) judge(mandatory, skippable []string) error {
+func (u *upgrade) reportPolicyViolations(mandatory, skippable []string) error {
 	argument, prefix := "the version argument", ""
-	if u.version.Minor < phased {
+	if u.version.Minor < upgradePhasesSince {
 		argument, prefix = "the --version argument", "[upgrade/version] FATAL: "
 	}
 	list := func(errs []string) string { return "\t- " + strings.Join(errs, "\n\t- ") + "\n" }
@@ -306,7 +306,7 @@ func (u *upgrade) judge(mandatory, skippable []string) error {
 	case len(mandatory) > 0:
 		return fmt.Errorf("%s%s is invalid due to these fatal errors:\n\n%s\nPlease fix the misalignments highlighted above "+
 			"and try upgrading again", prefix, argument, list(mandatory))
-	case len(skippable) > 0 && !u.is("force"):
+	case len(skippable) > 0 && !u.boolFlag("force"):
 		return fmt.Errorf("%s%s is invalid due to these errors:\n\n%s\nCan be bypassed if you pass the --force flag", prefix,
 			argument, list(skippable))
 	case len(skippable) > 0:
@@ -319,7 +319,7 @@ func (u *upgrade) judge(mandatory, skippable []string) error {
 // tooOldKubelets returns the kubelet versions in the cluster that kubeadm's skew policy does not allow with the target
 // release.
 func (u *upgrade) tooOldKubelets() []string {
-	nodes, err := u.nodes()
+	nodes, err := u.listNodes()
 	if err != nil {
 		return nil // kubeadm skips this check if it cannot list the Nodes
 	}
@@ -336,16 +336,16 @@ func (u *upgrade) tooOldKubelets() []string {
 }
 
 // postUpgrade performs the steps that follow the upgrade of this machine's control plane.
-func (u *upgrade) finish() error {
-	old := u.version.Minor < phased
-	cluster, err := u.configuration()
+func (u *upgrade) postUpgrade() error {
+	old := u.version.Minor < upgradePhasesSince
+	cluster, err := u.clusterConfiguration()
 	if err != nil {
 		return err
 	}
-	u.tellConfig()
+	u.logStoringConfig()
 	cluster.KubernetesVersion = u.target.Version()
 	cluster.Complete(u.version)
-	if err := u.uploadConfiguration(u.onNode(cluster, u.target)); err != nil {
+	if err := u.uploadConfiguration(u.phaseNode(cluster, u.target)); err != nil {
 		return err
 	}
 	if !old {
@@ -357,7 +357,7 @@ func (u *upgrade) finish() error {
 	if !old {
 		u.Printf("[upgrade/bootstrap-token] Configuring bootstrap token and cluster-info RBAC rules\n")
 	}
-	err = u.addons()
+	err = u.upgradeAddons()
 	if err != nil && old {
 		return fmt.Errorf("[upgrade/postupgrade] FATAL post-upgrade error: %w", err)
 	}
@@ -365,11 +365,11 @@ func (u *upgrade) finish() error {
 }
 
 // uploadConfigMap creates or replaces a ConfigMap in kube-system, retrying for up to a minute.
-func (r *run) upload(name string, data map[string]string) error {
+func (r *invocation) uploadConfigMap(name string, data map[string]string) error {
 	var err error
-	r.until(time.Minute, pollEvery, func() bool {
+	r.pollUntil(time.Minute, apiRetryInterval, func() bool {
 		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}, Data: data}
-		if _, getErr := r.get(api.ConfigMaps, metav1.NamespaceSystem, name); getErr == nil {
+		if _, getErr := r.getObject(api.ConfigMaps, metav1.NamespaceSystem, name); getErr == nil {
 			_, err = api.UpdateObject(r.proc, r.client, object)
 		} else {
 			_, err = api.CreateObject(r.proc, r.client, object)

@@ -23,7 +23,7 @@ import (
 // Models kubectl apply (pkg/cmd/apply/apply.go, patcher.go, v0.36): the last applied configuration is kept in an
 // annotation, and the patch is computed from it, the live object and the new manifest. Leaves out: --applyset.
 
-const lastApplied = corev1.LastAppliedConfigAnnotation
+const lastAppliedAnnotation = corev1.LastAppliedConfigAnnotation
 
 // applier is the state of one kubectl apply.
 type applier struct {
@@ -41,7 +41,7 @@ func runApply(k *kubectl, args []string) error {
 	if a.dry, err = k.dryRun(); err != nil {
 		return err
 	}
-	if !k.has("filename") && !k.has("kustomize") {
+	if !k.hasFlag("filename") && !k.hasFlag("kustomize") {
 		return errors.New("must specify one of -f and -k")
 	}
 	if err := a.validate(); err != nil {
@@ -51,7 +51,7 @@ func runApply(k *kubectl, args []string) error {
 	if len(problems) > 1 { // kubectl reports all file errors as one entry next to the per-object errors
 		problems = []error{utilerrors.NewAggregate(problems)}
 	}
-	if err := k.each(list, problems, a.apply); err != nil {
+	if err := k.forEachDocument(list, problems, a.apply); err != nil {
 		return err
 	}
 	if a.printsObjects() {
@@ -59,20 +59,20 @@ func runApply(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := printer.PrintObj(k.listed(a.applied, len(a.applied) == 1), k.Stdout); err != nil {
+		if err := printer.PrintObj(k.objectOrList(a.applied, len(a.applied) == 1), k.Stdout); err != nil {
 			return err
 		}
 	}
-	if k.is("prune") {
+	if k.boolFlag("prune") {
 		return a.prune()
 	}
 	return nil
 }
 
 func (a *applier) validate() error {
-	server, force := a.is("server-side"), a.is("force")
+	server, force := a.boolFlag("server-side"), a.boolFlag("force")
 	switch {
-	case a.is("force-conflicts") && !server:
+	case a.boolFlag("force-conflicts") && !server:
 		return errors.New("--force-conflicts only works with --server-side")
 	case a.dry == dryClient && server:
 		return errors.New("--dry-run=client doesn't work with --server-side (did you mean --dry-run=server instead?)")
@@ -80,13 +80,13 @@ func (a *applier) validate() error {
 		return errors.New("--force cannot be used with --server-side")
 	case a.dry == dryServer && force:
 		return errors.New("--dry-run=server cannot be used with --force")
-	case a.is("all") && a.has("selector"):
+	case a.boolFlag("all") && a.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case !a.is("prune"):
+	case !a.boolFlag("prune"):
 		return nil
 	case force:
 		return errors.New("--force cannot be used with --prune")
-	case !a.is("all") && !a.has("selector"):
+	case !a.boolFlag("all") && !a.hasFlag("selector"):
 		return errors.New("all resources selected for prune without explicitly passing --all. To prune all resources, pass " +
 			"the --all flag. If you did not mean to prune all resources, specify a label selector")
 	case server:
@@ -96,14 +96,16 @@ func (a *applier) validate() error {
 }
 
 // printsObjects reports whether -o requests complete objects, which are printed together at the end.
-func (a *applier) printsObjects() bool { return a.has("output") && a.text("output") != "name" }
+func (a *applier) printsObjects() bool {
+	return a.hasFlag("output") && a.stringFlag("output") != "name"
+}
 
-func (a *applier) done(obj api.Object, what string) error {
+func (a *applier) recordApplied(obj api.Object, what string) error {
 	a.applied = append(a.applied, obj)
 	if a.printsObjects() {
 		return nil
 	}
-	return a.say(obj, what, a.dry)
+	return a.printResult(obj, what, a.dry)
 }
 
 // apply creates an object or patches the existing one.
@@ -111,30 +113,30 @@ func (a *applier) apply(d *document) error {
 	if d.object.GetName() == "" && d.object.GetGenerateName() != "" {
 		return fmt.Errorf("from %s: cannot use generate name with apply", d.object.GetGenerateName())
 	}
-	if a.is("server-side") {
+	if a.boolFlag("server-side") {
 		return a.applyOnServer(d)
 	}
-	if err := d.remember(); err != nil {
+	if err := d.prepareWithAnnotation(); err != nil {
 		return err
 	}
-	at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
-	err := a.read(at)
+	at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
+	err := a.loadObject(at)
 	if api.IsNotFound(err) {
 		made, err := a.createObject(at.resource, d.object, a.dry)
 		if err != nil {
-			return inFile("creating", d.file, err)
+			return addSourceToError("creating", d.file, err)
 		}
-		return a.done(made, "created")
+		return a.recordApplied(made, "created")
 	}
 	if err != nil {
-		return inFile(fmt.Sprintf("retrieving current configuration of:\n%v\nfrom server for:", at), d.file, err)
+		return addSourceToError(fmt.Sprintf("retrieving current configuration of:\n%v\nfrom server for:", at), d.file, err)
 	}
-	if _, found := at.object.GetAnnotations()[lastApplied]; !found {
+	if _, found := at.object.GetAnnotations()[lastAppliedAnnotation]; !found {
 		a.Failf(0, "Warning: resource %s/%s is missing the %s annotation which is required by kubectl apply. kubectl apply "+
 			"should only be used on resources created declaratively by either kubectl create --save-config or kubectl apply. "+
-			"The missing annotation will be patched automatically.", at.resource.Plural, at.name, lastApplied)
+			"The missing annotation will be patched automatically.", at.resource.Plural, at.name, lastAppliedAnnotation)
 	}
-	next, unchanged, err := a.change(at, d)
+	next, unchanged, err := a.patchWithRetry(at, d)
 	if err != nil {
 		return err
 	}
@@ -142,9 +144,9 @@ func (a *applier) apply(d *document) error {
 		a.Failf(0, "Warning: Detected changes to resource %s which is currently being deleted.", at.name)
 	}
 	if unchanged {
-		return a.done(next, "unchanged")
+		return a.recordApplied(next, "unchanged")
 	}
-	return a.done(next, "configured")
+	return a.recordApplied(next, "configured")
 }
 
 // applyOnServer performs a server-side apply, in which the API server merges the object and tracks field ownership.
@@ -159,32 +161,32 @@ func (a *applier) applyOnServer(d *document) error {
 	if err != nil {
 		return err
 	}
-	if obj.GetAnnotations()[lastApplied] != "" && a.minor() >= 26 {
-		if migrated, err := a.migrate(d, obj); err != nil {
+	if obj.GetAnnotations()[lastAppliedAnnotation] != "" && a.clientMinor() >= 26 {
+		if migrated, err := a.migrateToServerSide(d, obj); err != nil {
 			a.Failf(0, "Warning: server rejected managed fields migration to Server-Side Apply. This is non-fatal and "+
 				"will be retried next time you apply. Error: %v", err)
 		} else {
 			obj = migrated
 		}
 	}
-	return a.done(obj, "serverside-applied")
+	return a.recordApplied(obj, "serverside-applied")
 }
 
 func (a *applier) serverSideManager() string {
 	if a.flags.Changed("field-manager") {
-		return a.text("field-manager")
+		return a.stringFlag("field-manager")
 	}
 	return "kubectl"
 }
 
 // sendApply sends content as a server-side apply patch for the document's object.
 func (a *applier) sendApply(d *document, content map[string]any, manager string) (api.Object, error) {
-	text, err := compact(content)
+	text, err := marshalUnescaped(content)
 	if err != nil {
 		return nil, err
 	}
 	return a.sendPatch(d, &api.Request{Patch: text, PatchType: types.ApplyYAMLPatchType, FieldManager: manager,
-		Force: a.is("force-conflicts") && manager != keepsLastApplied})
+		Force: a.boolFlag("force-conflicts") && manager != lastAppliedManager})
 }
 
 func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
@@ -201,12 +203,12 @@ func (a *applier) sendPatch(d *document, r *api.Request) (api.Object, error) {
 
 // lastAppliedManager is the field manager that owns the client-side apply annotation, which is preserved so that users
 // can switch back.
-const keepsLastApplied = "kubectl-last-applied"
+const lastAppliedManager = "kubectl-last-applied"
 
 // migrateToServerSide takes ownership of the fields set by client-side apply and applies again, which removes the
 // fields that the document no longer has (saveLastApplyAnnotationIfNecessary and migrateToSSAIfNecessary, since v1.26).
-func (a *applier) migrate(d *document, obj api.Object) (_ api.Object, err error) {
-	annotation := fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", lastApplied))
+func (a *applier) migrateToServerSide(d *document, obj api.Object) (_ api.Object, err error) {
+	annotation := fieldpath.NewSet(fieldpath.MakePathOrDie("metadata", "annotations", lastAppliedAnnotation))
 	ownersBy := func(operation metav1.ManagedFieldsOperationType) sets.Set[string] {
 		names := sets.New[string]()
 		for _, entry := range csaupgrade.FindFieldsOwners(obj.GetManagedFields(), operation, annotation) {
@@ -217,9 +219,9 @@ func (a *applier) migrate(d *document, obj api.Object) (_ api.Object, err error)
 	manager := a.serverSideManager()
 	if manager == "kubectl" && len(ownersBy(metav1.ManagedFieldsOperationApply)) == 0 {
 		meta := map[string]any{"name": obj.GetName(),
-			"annotations": map[string]any{lastApplied: obj.GetAnnotations()[lastApplied]}}
+			"annotations": map[string]any{lastAppliedAnnotation: obj.GetAnnotations()[lastAppliedAnnotation]}}
 		only := map[string]any{"apiVersion": d.raw["apiVersion"], "kind": d.raw["kind"], "metadata": meta}
-		if obj, err = a.sendApply(d, only, keepsLastApplied); err != nil {
+		if obj, err = a.sendApply(d, only, lastAppliedManager); err != nil {
 			return nil, err
 		}
 	}
@@ -236,8 +238,8 @@ func (a *applier) migrate(d *document, obj api.Object) (_ api.Object, err error)
 		if !apierrors.IsConflict(err) || tries == maxPatchRetries {
 			return nil, err
 		}
-		at := &info{resource: d.mapping.Resource, namespace: obj.GetNamespace(), name: obj.GetName()}
-		if err := a.read(at); err != nil {
+		at := &resourceInfo{resource: d.mapping.Resource, namespace: obj.GetNamespace(), name: obj.GetName()}
+		if err := a.loadObject(at); err != nil {
 			return nil, err
 		}
 		obj = at.object
@@ -265,7 +267,7 @@ const (
 
 // patchWithRetry patches an existing object, retrying on conflicts. With --force, an object that cannot be patched is
 // recreated.
-func (a *applier) change(at *info, d *document) (next api.Object, unchanged bool, err error) {
+func (a *applier) patchWithRetry(at *resourceInfo, d *document) (next api.Object, unchanged bool, err error) {
 	var patch []byte
 	for try := 0; ; try++ {
 		next, patch, err = a.patchOnce(at, d)
@@ -276,23 +278,23 @@ func (a *applier) change(at *info, d *document) (next api.Object, unchanged bool
 			a.proc.Sleep(pauseBetweenTries)
 		}
 		at.object = nil
-		if err := a.read(at); err != nil {
+		if err := a.loadObject(at); err != nil {
 			return nil, false, err
 		}
 	}
-	if err != nil && a.is("force") && (apierrors.IsConflict(err) || apierrors.IsInvalid(err)) {
-		next, err = a.makeAnew(at, d)
+	if err != nil && a.boolFlag("force") && (apierrors.IsConflict(err) || apierrors.IsInvalid(err)) {
+		next, err = a.deleteAndCreate(at, d)
 	}
 	if err != nil {
-		said := inFile("patching", d.file, err)
-		return nil, false, inFile(fmt.Sprintf("applying patch:\n%s\nto:\n%v\nfor:", patch, at), d.file, said)
+		patchErr := addSourceToError("patching", d.file, err)
+		return nil, false, addSourceToError(fmt.Sprintf("applying patch:\n%s\nto:\n%v\nfor:", patch, at), d.file, patchErr)
 	}
 	return next, string(patch) == "{}", nil
 }
 
-func (a *applier) patchOnce(at *info, d *document) (api.Object, []byte, error) {
-	current := encode(a.content(at.object).Object)
-	patch, kind, err := threeWayPatch(at.resource, []byte(at.object.GetAnnotations()[lastApplied]), d.modified, current)
+func (a *applier) patchOnce(at *resourceInfo, d *document) (api.Object, []byte, error) {
+	current := mustMarshal(a.toUnstructured(at.object).Object)
+	patch, kind, err := threeWayPatch(at.resource, []byte(at.object.GetAnnotations()[lastAppliedAnnotation]), d.modified, current)
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -307,14 +309,14 @@ func (a *applier) patchOnce(at *info, d *document) (api.Object, []byte, error) {
 }
 
 // deleteAndCreate deletes an object that cannot be patched, waits until it is gone and creates the desired one.
-func (a *applier) makeAnew(at *info, d *document) (api.Object, error) {
+func (a *applier) deleteAndCreate(at *resourceInfo, d *document) (api.Object, error) {
 	grace, _ := a.flags.GetInt("grace-period")   // cannot fail: the command defines this flag
 	timeout, _ := a.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	x := &deleter{kubectl: a.kubectl, grace: int64(grace)}
 	if err := x.delete(at); err != nil {
 		return nil, err
 	}
-	if err := a.awaitGone(at, a.within(timeout)); err != nil {
+	if err := a.awaitGone(at, a.deadlineAfter(timeout)); err != nil {
 		return nil, err
 	}
 	original := at.object.DeepCopyObject().(api.Object)

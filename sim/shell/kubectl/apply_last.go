@@ -24,7 +24,7 @@ func runViewLastApplied(k *kubectl, args []string) error {
 	}
 	var texts []string
 	for _, at := range found {
-		text, annotated := at.object.GetAnnotations()[lastApplied]
+		text, annotated := at.object.GetAnnotations()[lastAppliedAnnotation]
 		switch {
 		case annotated:
 			texts = append(texts, text)
@@ -37,7 +37,7 @@ func runViewLastApplied(k *kubectl, args []string) error {
 	}
 	for _, text := range texts {
 		var shown []byte
-		switch k.text("output") {
+		switch k.stringFlag("output") {
 		case "json":
 			indented := &bytes.Buffer{}
 			err = json.Indent(indented, []byte(text), "", "  ")
@@ -45,7 +45,7 @@ func runViewLastApplied(k *kubectl, args []string) error {
 		case "yaml":
 			shown, err = yaml.JSONToYAML([]byte(text))
 		default:
-			return helpf(k.verb, "Unexpected -o output mode: %s, the flag 'output' must be one of yaml|json", k.text("output"))
+			return helpf(k.verb, "Unexpected -o output mode: %s, the flag 'output' must be one of yaml|json", k.stringFlag("output"))
 		}
 		if err != nil {
 			return err
@@ -60,32 +60,32 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if !k.has("filename") {
-		return errors.New(missingResource)
+	if !k.hasFlag("filename") {
+		return errors.New(missingResourceMessage)
 	}
 	list, problems := k.documents()
 	if err := utilerrors.NewAggregate(problems); err != nil {
 		return err
 	}
 	type change struct {
-		at     *info
+		at     *resourceInfo
 		config string
 	}
 	var changes []change
 	for i := range list {
 		d := &list[i]
-		k.place(d)
-		config, err := compact(d.raw)
+		k.defaultNamespace(d)
+		config, err := marshalUnescaped(d.raw)
 		if err != nil {
 			return err
 		}
-		at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
-		if err := k.read(at); err != nil {
+		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
+		if err := k.loadObject(at); err != nil {
 			return err
 		}
-		old, annotated := at.object.GetAnnotations()[lastApplied]
+		old, annotated := at.object.GetAnnotations()[lastAppliedAnnotation]
 		switch {
-		case !annotated && !k.is("create-annotation"):
+		case !annotated && !k.boolFlag("create-annotation"):
 			return fmt.Errorf("no last-applied-configuration annotation found on resource: %s, to create the annotation, run "+
 				"the command with --create-annotation", at.name)
 		case old == string(config):
@@ -100,7 +100,7 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 				return err
 			}
 		}
-		if err := k.say(c.at.object, "configured", dry); err != nil {
+		if err := k.printResult(c.at.object, "configured", dry); err != nil {
 			return err
 		}
 	}
@@ -108,7 +108,7 @@ func runSetLastApplied(k *kubectl, _ []string) error {
 }
 
 func lastAppliedPatch(config string) []byte {
-	return encode(map[string]any{"metadata": map[string]any{"annotations": map[string]string{lastApplied: config}}})
+	return mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{lastAppliedAnnotation: config}}})
 }
 
 const lastAppliedHeader = `# Please edit the 'last-applied-configuration' annotations below.
@@ -121,12 +121,12 @@ func runEditLastApplied(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	if k.has("output") {
+	if k.hasFlag("output") {
 		return errors.New("kubectl apply edit-last-applied -o is not modelled by ksim")
 	}
 	var applied []api.Object
 	for _, at := range found {
-		if text, annotated := at.object.GetAnnotations()[lastApplied]; annotated {
+		if text, annotated := at.object.GetAnnotations()[lastAppliedAnnotation]; annotated {
 			config := &unstructured.Unstructured{}
 			if err := json.Unmarshal([]byte(text), &config.Object); err != nil {
 				return err
@@ -140,7 +140,7 @@ func runEditLastApplied(k *kubectl, args []string) error {
 	}
 	shown := applied[0].(*unstructured.Unstructured).Object
 	if len(applied) > 1 {
-		shown = k.listed(applied, false).(*unstructured.UnstructuredList).UnstructuredContent()
+		shown = k.objectOrList(applied, false).(*unstructured.UnstructuredList).UnstructuredContent()
 	}
 	return k.editObjects(lastAppliedHeader, shown, k.saveLastApplied)
 }
@@ -153,16 +153,16 @@ func (k *kubectl) saveLastApplied(text string) error {
 	}
 	for i := range documents {
 		d := &documents[i]
-		k.place(d)
-		config, err := compact(d.raw)
+		k.defaultNamespace(d)
+		config, err := marshalUnescaped(d.raw)
 		if err != nil {
 			return err
 		}
-		at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
+		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
 		if _, err := k.patch(at, types.MergePatchType, lastAppliedPatch(string(config)), dryNone); err != nil {
 			return err
 		}
-		if err := k.say(d.object, "edited", dryNone); err != nil {
+		if err := k.printResult(d.object, "edited", dryNone); err != nil {
 			return err
 		}
 	}

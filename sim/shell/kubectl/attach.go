@@ -28,52 +28,52 @@ func runAttach(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	container, err := k.chooseContainer(pods[0], k.text("container"))
+	container, err := k.chooseContainer(pods[0], k.stringFlag("container"))
 	if err != nil {
 		return err
 	}
-	return k.attached(pods[0], container, "")
+	return k.attach(pods[0], container, "")
 }
 
 // attach forwards standard input to a container and streams its output until it exits. An interactive user enters the
 // container's shell instead; the command then runs after that shell exits.
-func (k *kubectl) attached(pod *corev1.Pod, container, then string) error {
-	pod, err := k.begun(pod, container)
+func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
+	pod, err := k.waitForContainerStart(pod, container)
 	if err != nil {
 		return err
 	}
-	if k.interactive() && waitsForCommands(pod, container) && k.enter(pod, container, then) {
-		if !k.is("quiet") {
+	if k.interactive() && waitsForCommands(pod, container) && k.enterContainer(pod, container, then) {
+		if !k.boolFlag("quiet") {
 			k.Failf(0, "If you don't see a command prompt, try pressing enter.")
 		}
 		return nil
 	}
 	input := ""
-	if k.is("stdin") && !k.Stdin.Terminal() {
-		input = k.Stdin.All(k.proc)
+	if k.boolFlag("stdin") && !k.Stdin.IsTerminal() {
+		input = k.Stdin.ReadAll(k.proc)
 	}
-	_, _ = k.containerOf(pod, "attach", container, url.Values{"stdin": {input}}) // ignore errors: if the container has exited, its log is still shown
-	if k.is("tty") {
+	_, _ = k.containerRequest(pod, "attach", container, url.Values{"stdin": {input}}) // ignore errors: if the container has exited, its log is still shown
+	if k.boolFlag("tty") {
 		k.process.OnTerm(func() { k.process.Go("interrupt", func(p *sim.Proc) { k.interrupt(p, pod, container) }) })
 	}
 	shown := &logStream{kubectl: k, pod: pod, container: container}
-	if err := shown.next(url.Values{}); err != nil {
+	if err := shown.printNext(url.Values{}); err != nil {
 		return err
 	}
-	return shown.follow(&unread{}, k.proc.Now().Add(kubeletWriteTimeout))
+	return shown.follow(&closeDetectingWriter{}, k.proc.Now().Add(kubeletWriteTimeout))
 }
 
 // interactive reports whether subsequent commands are typed into the container. In a script this requires -t and lasts
 // until exit, as with ssh.
 func (k *kubectl) interactive() bool {
-	return k.is("stdin") && k.Stdin.Terminal() && (k.Stdin != nil || k.is("tty"))
+	return k.boolFlag("stdin") && k.Stdin.IsTerminal() && (k.Stdin != nil || k.boolFlag("tty"))
 }
 
 // interrupt forwards Ctrl-C to the container and deletes a pod created with --rm. It prints nothing, because the prompt
 // has already returned.
 func (k *kubectl) interrupt(p *sim.Proc, pod *corev1.Pod, container string) {
 	k.Stdout, k.Stderr = io.Discard, io.Discard
-	if k.verb == "run" && k.is("rm") {
+	if k.verb == "run" && k.boolFlag("rm") {
 		k.client.Start(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name},
 			func(*api.Response, error) {}) // best effort: if the deletion fails, the pod remains
 	}
@@ -83,7 +83,7 @@ func (k *kubectl) interrupt(p *sim.Proc, pod *corev1.Pod, container string) {
 }
 
 // refreshPod fetches the current state of a pod.
-func (k *kubectl) again(pod *corev1.Pod) (*corev1.Pod, error) {
+func (k *kubectl) refreshPod(pod *corev1.Pod) (*corev1.Pod, error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Namespace: pod.Namespace, Name: pod.Name})
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (k *kubectl) again(pod *corev1.Pod) (*corev1.Pod, error) {
 }
 
 // runningContainer returns the pod's named container from its node's runtime, or nil if it is not running.
-func (k *kubectl) runOf(pod *corev1.Pod, container string) *containerd.Container {
+func (k *kubectl) runningContainer(pod *corev1.Pod, container string) *containerd.Container {
 	if runtime := admin.Of(k.Env).Containerd(pod.Spec.NodeName); runtime != nil {
 		if run := runtime.Find(pod.Namespace, pod.Name, container); run != nil && run.State == containerd.Running {
 			return run
@@ -105,15 +105,15 @@ func (k *kubectl) runOf(pod *corev1.Pod, container string) *containerd.Container
 
 // enterContainer opens a nested interactive shell in a container. It returns false if the container is no longer
 // running.
-func (k *kubectl) enter(pod *corev1.Pod, container, then string) bool {
-	run := k.runOf(pod, container)
+func (k *kubectl) enterContainer(pod *corev1.Pod, container, then string) bool {
+	run := k.runningContainer(pod, container)
 	if run == nil {
 		return false
 	}
-	k.Login = &program.Login{Env: run.Environment(), Find: run.Find, Then: then,
-		Lasts: func() bool { return run.State == containerd.Running }}
+	k.Login = &program.Login{Env: run.Environment(), Find: run.Find, FollowUpCommand: then,
+		IsAlive: func() bool { return run.State == containerd.Running }}
 	if then != "" { // on exit, send EOF to the container's own shell
-		k.Login.Left = func() { run.Feed("") }
+		k.Login.OnExit = func() { run.WriteAndCloseStdin("") }
 	}
 	return true
 }
@@ -135,10 +135,10 @@ func isShell(name string) bool {
 }
 
 // waitForContainerStart waits until a container has started and returns the updated pod.
-func (k *kubectl) begun(pod *corev1.Pod, container string) (*corev1.Pod, error) {
+func (k *kubectl) waitForContainerStart(pod *corev1.Pod, container string) (*corev1.Pod, error) {
 	const within, pause = time.Minute, 200 * time.Millisecond // the timeout is the default of --pod-running-timeout
 	for deadline := k.proc.Now().Add(within); k.proc.Now() < deadline; k.proc.Sleep(pause) {
-		now, err := k.again(pod)
+		now, err := k.refreshPod(pod)
 		if err != nil || hasStarted(now, container) || now.Status.Phase == corev1.PodSucceeded ||
 			now.Status.Phase == corev1.PodFailed {
 			return now, err

@@ -22,7 +22,7 @@ func runWhoAmI(k *kubectl, args []string) error {
 	if len(args) > 0 {
 		return helpf("auth whoami", "unexpected arguments: %v", args)
 	}
-	review, err := reviewed(k, &authenticationv1.SelfSubjectReview{})
+	review, err := createReview(k, &authenticationv1.SelfSubjectReview{})
 	switch {
 	case api.IsNotFound(err):
 		return errors.New("the selfsubjectreviews API is not enabled in the cluster\n" +
@@ -31,10 +31,10 @@ func runWhoAmI(k *kubectl, args []string) error {
 		return errors.New("the selfsubjectreviews API is not enabled in the cluster or you do not have permission to call it")
 	case err != nil:
 		return err
-	case k.has("output"):
-		return k.say(review, "", dryNone)
+	case k.hasFlag("output"):
+		return k.printResult(review, "", dryNone)
 	}
-	w, user := output.Tabs(k.Stdout), &review.Status.UserInfo
+	w, user := output.NewTabWriter(k.Stdout), &review.Status.UserInfo
 	defer w.Flush()
 	fmt.Fprintf(w, "ATTRIBUTE\tVALUE\nUsername\t%s\n", user.Username)
 	if user.UID != "" {
@@ -47,7 +47,7 @@ func runWhoAmI(k *kubectl, args []string) error {
 }
 
 // createReview submits a review object, such as a SelfSubjectAccessReview, and returns the API server's result.
-func reviewed[T api.Object](k *kubectl, question T) (answer T, err error) {
+func createReview[T api.Object](k *kubectl, question T) (answer T, err error) {
 	resp, err := k.do(&api.Request{Verb: api.Create, Resource: api.ResourceOf(question), Object: question})
 	if err != nil {
 		return answer, err
@@ -58,7 +58,7 @@ func reviewed[T api.Object](k *kubectl, question T) (answer T, err error) {
 // runCanI implements kubectl auth can-i with a SelfSubjectAccessReview (cani.go). It exits with status 1 if the action
 // is denied.
 func runCanI(k *kubectl, args []string) error {
-	if k.is("list") {
+	if k.boolFlag("list") {
 		return k.listRules(args)
 	}
 	if len(args) != 2 {
@@ -68,9 +68,9 @@ func runCanI(k *kubectl, args []string) error {
 	review := &authorizationv1.SelfSubjectAccessReview{}
 	url := strings.HasPrefix(args[1], "/")
 	switch {
-	case url && k.has("subresource"):
+	case url && k.hasFlag("subresource"):
 		return usagef("--subresource can not be used with NonResourceURL")
-	case k.is("no-headers"):
+	case k.boolFlag("no-headers"):
 		return usagef("--no-headers cannot be set without --list specified")
 	}
 	if !slices.Contains(knownVerbs(url), args[0]) {
@@ -79,9 +79,9 @@ func runCanI(k *kubectl, args []string) error {
 	if url {
 		review.Spec.NonResourceAttributes = &authorizationv1.NonResourceAttributes{Verb: args[0], Path: args[1]}
 	} else {
-		review.Spec.ResourceAttributes = k.attributes(args[0], args[1])
+		review.Spec.ResourceAttributes = k.resourceAttributes(args[0], args[1])
 	}
-	answer, err := reviewed(k, review)
+	answer, err := createReview(k, review)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func runCanI(k *kubectl, args []string) error {
 		}
 		k.status = 1
 	}
-	if !k.is("quiet") {
+	if !k.boolFlag("quiet") {
 		k.Printf("%s\n", word)
 	}
 	return nil
@@ -114,10 +114,10 @@ func (k *kubectl) listRules(args []string) error {
 	if len(args) > 0 {
 		return usagef("list option must be specified with no arguments")
 	}
-	if k.is("quiet") || k.is("all-namespaces") || k.has("subresource") {
+	if k.boolFlag("quiet") || k.boolFlag("all-namespaces") || k.hasFlag("subresource") {
 		return usagef("list option can't be specified with neither quiet, all-namespaces nor subresource options")
 	}
-	answer, err := reviewed(k, &authorizationv1.SelfSubjectRulesReview{
+	answer, err := createReview(k, &authorizationv1.SelfSubjectRulesReview{
 		Spec: authorizationv1.SelfSubjectRulesReviewSpec{Namespace: k.namespace}})
 	if err != nil {
 		return err
@@ -139,12 +139,12 @@ func (k *kubectl) listRules(args []string) error {
 			rules = append(rules, rbacv1.PolicyRule{Verbs: r.Verbs, NonResourceURLs: []string{url}})
 		}
 	}
-	w := output.Tabs(k.Stdout)
+	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
-	if !k.is("no-headers") {
+	if !k.boolFlag("no-headers") {
 		fmt.Fprintln(w, "Resources\tNon-Resource URLs\tResource Names\tVerbs")
 	}
-	for _, r := range compacted(rules) {
+	for _, r := range compactRules(rules) {
 		what := ""
 		if len(r.Resources) > 0 {
 			what = describe.ResourceWithGroup(r.Resources[0], r.APIGroups[0])
@@ -155,7 +155,7 @@ func (k *kubectl) listRules(args []string) error {
 }
 
 // compactRules merges the verbs of rules for the same resource, and sorts the rules by their text as kubectl does.
-func compacted(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
+func compactRules(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 	var all []rbacv1.PolicyRule
 	for _, r := range rules {
 		at := slices.IndexFunc(all, func(o rbacv1.PolicyRule) bool {
@@ -177,11 +177,11 @@ func compacted(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 
 // resourceAttributes returns the resource attributes of an access review. It warns if the resource type does not exist
 // or is not namespaced.
-func (k *kubectl) attributes(verb, what string) *authorizationv1.ResourceAttributes {
+func (k *kubectl) resourceAttributes(verb, what string) *authorizationv1.ResourceAttributes {
 	kind, name, _ := strings.Cut(what, "/")
 	at := &authorizationv1.ResourceAttributes{Namespace: k.namespace, Verb: verb, Resource: kind, Name: name,
-		Subresource: k.text("subresource")}
-	if k.is("all-namespaces") {
+		Subresource: k.stringFlag("subresource")}
+	if k.boolFlag("all-namespaces") {
 		at.Namespace = ""
 	}
 	if what == "*" {
@@ -194,7 +194,7 @@ func (k *kubectl) attributes(verb, what string) *authorizationv1.ResourceAttribu
 	}
 	at.Resource, at.Group = res.Plural, res.GVK.Group
 	switch {
-	case res.Namespaced || k.is("all-namespaces"):
+	case res.Namespaced || k.boolFlag("all-namespaces"):
 	case res.GVK.Group == "":
 		k.Failf(0, "Warning: resource '%s' is not namespace scoped\n", res.Plural)
 	default:

@@ -21,7 +21,7 @@ func runAutoscale(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := required(k, "max"); err != nil {
+	if err := requireFlag(k, "max"); err != nil {
 		return err
 	}
 	least, _ := k.flags.GetInt32("min") // cannot fail: the command defines this flag
@@ -32,17 +32,17 @@ func runAutoscale(k *kubectl, args []string) error {
 	case most < least:
 		return fmt.Errorf("--max=MAXPODS must be larger or equal to --min=MINPODS, max: %d, min: %d", most, least)
 	}
-	metrics, err := k.metricsWanted()
+	metrics, err := k.metricsFromFlags()
 	if err != nil {
 		return err
 	}
-	visited, err := k.visit(args, false, func(at *info) error {
-		if !slices.Contains(at.resource.Sub, "scale") {
+	visited, err := k.visit(args, false, func(at *resourceInfo) error {
+		if !slices.Contains(at.resource.Subresources, "scale") {
 			return fmt.Errorf("cannot autoscale a %s: could not find scale subresource for %s in discovery information",
 				at.resource.GVK.Kind, at.resource.GVK.GroupVersion().WithResource(at.resource.Plural))
 		}
 		scaler := &autoscalingv2.HorizontalPodAutoscaler{}
-		scaler.Name = k.text("name")
+		scaler.Name = k.stringFlag("name")
 		if scaler.Name == "" {
 			scaler.Name = at.name
 		}
@@ -64,7 +64,7 @@ func runAutoscale(k *kubectl, args []string) error {
 		if dry == dryClient {
 			done = "created"
 		}
-		return k.say(made, done, dry)
+		return k.printResult(made, done, dry)
 	})
 	if err == nil && visited == 0 {
 		return errors.New("no objects passed to autoscale")
@@ -73,9 +73,9 @@ func runAutoscale(k *kubectl, args []string) error {
 }
 
 // metricsFromFlags builds the autoscaler's metrics from --cpu-percent, --cpu and --memory.
-func (k *kubectl) metricsWanted() ([]autoscalingv2.MetricSpec, error) {
+func (k *kubectl) metricsFromFlags() ([]autoscalingv2.MetricSpec, error) {
 	percent, _ := k.flags.GetInt32("cpu-percent") // cannot fail: the command defines this flag
-	cpu := k.text("cpu")
+	cpu := k.stringFlag("cpu")
 	if percent > 0 && cpu != "" {
 		return nil, errors.New("--cpu-percent and --cpu are mutually exclusive")
 	}
@@ -86,7 +86,7 @@ func (k *kubectl) metricsWanted() ([]autoscalingv2.MetricSpec, error) {
 	for _, wanted := range [...]struct {
 		name       corev1.ResourceName
 		text, unit string
-	}{{corev1.ResourceCPU, cpu, "m"}, {corev1.ResourceMemory, k.text("memory"), "Mi"}} {
+	}{{corev1.ResourceCPU, cpu, "m"}, {corev1.ResourceMemory, k.stringFlag("memory"), "Mi"}} {
 		if wanted.text == "" {
 			continue
 		}

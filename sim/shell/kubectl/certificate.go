@@ -15,54 +15,54 @@ import (
 
 // Models kubectl certificate (pkg/cmd/certificates/certificates.go, v0.36).
 
-func approve(k *kubectl, args []string) error {
-	return k.judge(args, "approved", certificatesv1.CertificateSigningRequestCondition{
+func runCertificateApprove(k *kubectl, args []string) error {
+	return k.setCSRConditions(args, "approved", certificatesv1.CertificateSigningRequestCondition{
 		Type: certificatesv1.CertificateApproved, Reason: "KubectlApprove",
 		Message: "This CSR was approved by kubectl certificate approve."}, certificatesv1.CertificateDenied)
 }
 
-func deny(k *kubectl, args []string) error {
-	return k.judge(args, "denied", certificatesv1.CertificateSigningRequestCondition{
+func runCertificateDeny(k *kubectl, args []string) error {
+	return k.setCSRConditions(args, "denied", certificatesv1.CertificateSigningRequestCondition{
 		Type: certificatesv1.CertificateDenied, Reason: "KubectlDeny",
 		Message: "This CSR was denied by kubectl certificate deny."}, certificatesv1.CertificateApproved)
 }
 
 // setCSRConditions adds a condition to each named CertificateSigningRequest, unless it already has the opposite one.
-func (k *kubectl) judge(names []string, done string, verdict certificatesv1.CertificateSigningRequestCondition,
+func (k *kubectl) setCSRConditions(names []string, done string, verdict certificatesv1.CertificateSigningRequestCondition,
 	opposite certificatesv1.RequestConditionType) error {
-	if len(names) == 0 && !k.has("filename") && !k.has("kustomize") {
+	if len(names) == 0 && !k.hasFlag("filename") && !k.hasFlag("kustomize") {
 		return errors.New("one or more CSRs must be specified as <name> or -f <filename>")
 	}
-	var found []*info
+	var found []*resourceInfo
 	if len(names) == 0 {
 		var err error
-		if found, err = k.inFiles(); err != nil {
+		if found, err = k.infosFromFiles(); err != nil {
 			return err
 		}
 	}
 	for _, name := range names {
-		found = append(found, &info{resource: api.CertificateSigningRequests, name: name})
+		found = append(found, &resourceInfo{resource: api.CertificateSigningRequests, name: name})
 	}
-	judged, err := k.eachOf(found, func(at *info) error {
+	count, err := k.visitInfos(found, func(at *resourceInfo) error {
 		if at.resource != api.CertificateSigningRequests {
 			return fmt.Errorf("can only handle CertificateSigningRequest.certificates.k8s.io objects, got %s",
 				at.resource.GVK.GroupKind())
 		}
-		if err := k.judgeOne(at, verdict, opposite); err != nil {
+		if err := k.setCSRCondition(at, verdict, opposite); err != nil {
 			return err
 		}
-		return k.say(at.object, done, dryNone)
+		return k.printResult(at.object, done, dryNone)
 	})
-	if judged == 0 && err == nil {
+	if count == 0 && err == nil {
 		k.Printf("No resources found\n")
 	}
 	return err
 }
 
 // maxCSRRetries is how often an update of a CertificateSigningRequest is retried after a conflict.
-const judgeTries = 10
+const maxCSRRetries = 10
 
-func (k *kubectl) judgeOne(at *info, verdict certificatesv1.CertificateSigningRequestCondition,
+func (k *kubectl) setCSRCondition(at *resourceInfo, verdict certificatesv1.CertificateSigningRequestCondition,
 	opposite certificatesv1.RequestConditionType) error {
 	for try := 0; ; try++ {
 		request := at.object.DeepCopyObject().(*certificatesv1.CertificateSigningRequest)
@@ -73,7 +73,7 @@ func (k *kubectl) judgeOne(at *info, verdict certificatesv1.CertificateSigningRe
 		switch {
 		case has(opposite):
 			return fmt.Errorf("certificate signing request %q is already %s", request.Name, opposite)
-		case has(verdict.Type) && !k.is("force"):
+		case has(verdict.Type) && !k.boolFlag("force"):
 			return nil
 		case !has(verdict.Type):
 			verdict.Status, verdict.LastUpdateTime = corev1.ConditionTrue, metav1.NewTime(k.Env.Machine.Clock().Now())
@@ -81,11 +81,11 @@ func (k *kubectl) judgeOne(at *info, verdict certificatesv1.CertificateSigningRe
 		}
 		_, err := k.do(&api.Request{Verb: api.Update, Resource: at.resource, Subresource: "approval", Name: at.name,
 			Object: request})
-		if !apierrors.IsConflict(err) || try == judgeTries {
+		if !apierrors.IsConflict(err) || try == maxCSRRetries {
 			return err
 		}
 		at.object = nil
-		if err := k.read(at); err != nil {
+		if err := k.loadObject(at); err != nil {
 			return err
 		}
 	}

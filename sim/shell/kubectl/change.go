@@ -20,14 +20,14 @@ import (
 // pkg/resource/builder.go, pkg/printers/name.go, v0.36).
 
 // resourceInfo identifies an object that a command operates on.
-type info struct {
+type resourceInfo struct {
 	resource        *api.Resource
 	namespace, name string
 	object          api.Object // the live object or, with --local, the one from the file; nil until it is fetched
 	file            string     // the file that names the object; "" if it was named by arguments
 }
 
-const missingResource = `You must provide one or more resources by argument or filename.
+const missingResourceMessage = `You must provide one or more resources by argument or filename.
 Example resource specifications include:
    '-f rsrc.yaml'
    '--filename=rsrc.json'
@@ -35,32 +35,32 @@ Example resource specifications include:
    '<resource>'`
 
 // hasFlag reports whether the command defines the flag and its value is neither empty nor false.
-func (k *kubectl) has(flag string) bool {
+func (k *kubectl) hasFlag(flag string) bool {
 	f := k.flags.Lookup(flag)
 	return f != nil && f.Value.String() != "" && f.Value.String() != "[]" && f.Value.String() != "false"
 }
 
 // selectObjects returns the objects that the arguments, files or selectors refer to. Objects given by name are not
 // fetched yet. If byType is true, a type without a name selects all its objects.
-func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
-	if k.has("filename") || k.has("kustomize") {
+func (k *kubectl) selectObjects(args []string, byType bool) ([]*resourceInfo, error) {
+	if k.hasFlag("filename") || k.hasFlag("kustomize") {
 		if len(args) > 0 {
 			return nil, errors.New("when paths, URLs, or stdin is provided as input, you may not specify resource " +
 				"arguments as well")
 		}
-		return k.inFiles()
+		return k.infosFromFiles()
 	}
 	switch {
-	case len(args) == 0 && k.has("selector"):
+	case len(args) == 0 && k.hasFlag("selector"):
 		return nil, errors.New("at least one resource must be specified to use a selector")
 	case len(args) == 0:
-		return nil, errors.New(missingResource)
+		return nil, errors.New(missingResourceMessage)
 	}
-	list, err := k.targets(args)
+	list, err := k.parseTargets(args)
 	if err != nil {
 		return nil, err
 	}
-	selected := k.has("selector") || k.has("field-selector") || k.has("all")
+	selected := k.hasFlag("selector") || k.hasFlag("field-selector") || k.hasFlag("all")
 	switch named := len(list) > 0 && list[0].name != ""; {
 	case named && selected && strings.ContainsAny(args[0], "/,"): // TYPE,TYPE NAME is treated as TYPE/NAME TYPE/NAME
 		return nil, errors.New("selectors and the all flag cannot be used when passing resource/name arguments")
@@ -69,10 +69,10 @@ func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
 	case !named && !selected && !byType:
 		return nil, errors.New("resource(s) were provided, but no name was specified")
 	}
-	var found []*info
+	var found []*resourceInfo
 	for _, t := range list {
 		if t.name != "" {
-			found = append(found, &info{resource: t.resource, namespace: k.namespaceOf(t.resource), name: t.name})
+			found = append(found, &resourceInfo{resource: t.resource, namespace: k.namespaceOf(t.resource), name: t.name})
 			continue
 		}
 		objects, err := k.fetch(t)
@@ -80,23 +80,23 @@ func (k *kubectl) chosen(args []string, byType bool) ([]*info, error) {
 			return nil, err
 		}
 		for _, obj := range objects {
-			found = append(found, &info{resource: t.resource, namespace: obj.GetNamespace(), name: obj.GetName(), object: obj})
+			found = append(found, &resourceInfo{resource: t.resource, namespace: obj.GetNamespace(), name: obj.GetName(), object: obj})
 		}
 	}
 	return found, nil
 }
 
 // infosFromFiles returns the objects named in the -f files.
-func (k *kubectl) inFiles() ([]*info, error) {
+func (k *kubectl) infosFromFiles() ([]*resourceInfo, error) {
 	list, problems := k.documents()
-	var found []*info
+	var found []*resourceInfo
 	for i := range list {
 		d := &list[i]
-		local := k.has("local")
+		local := k.hasFlag("local")
 		if !local {
-			k.place(d)
+			k.defaultNamespace(d)
 		}
-		at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
+		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
 		switch {
 		case local && strings.HasPrefix(k.verb, "set"):
 			at.object = d.object
@@ -111,7 +111,7 @@ func (k *kubectl) inFiles() ([]*info, error) {
 		}
 		found = append(found, at)
 	}
-	return found, together(problems...)
+	return found, aggregateErrors(problems...)
 }
 
 func (k *kubectl) namespaceOf(res *api.Resource) string {
@@ -122,7 +122,7 @@ func (k *kubectl) namespaceOf(res *api.Resource) string {
 }
 
 // loadObject fetches the object of a resourceInfo, unless it is already loaded.
-func (k *kubectl) read(at *info) error {
+func (k *kubectl) loadObject(at *resourceInfo) error {
 	if at.object != nil {
 		return nil
 	}
@@ -135,20 +135,20 @@ func (k *kubectl) read(at *info) error {
 
 // visit calls do for each object that the arguments, files or selectors refer to. A failure does not stop the remaining
 // objects.
-func (k *kubectl) visit(args []string, byType bool, do func(at *info) error) (visited int, err error) {
-	found, err := k.chosen(args, byType)
+func (k *kubectl) visit(args []string, byType bool, do func(at *resourceInfo) error) (visited int, err error) {
+	found, err := k.selectObjects(args, byType)
 	if err != nil && len(found) == 0 {
 		return 0, err
 	}
-	visited, failed := k.eachOf(found, do)
+	visited, failed := k.visitInfos(found, do)
 	if err == nil {
 		return visited, failed
 	}
-	return visited, together(err, failed)
+	return visited, aggregateErrors(err, failed)
 }
 
 // aggregateErrors flattens several errors into one. It returns nil if there are none.
-func together(list ...error) error {
+func aggregateErrors(list ...error) error {
 	var all []error
 	for _, err := range list {
 		var several utilerrors.Aggregate
@@ -165,10 +165,10 @@ func together(list ...error) error {
 }
 
 // visitInfos loads each object and calls do for it. It returns the number of objects visited.
-func (k *kubectl) eachOf(found []*info, do func(at *info) error) (visited int, err error) {
+func (k *kubectl) visitInfos(found []*resourceInfo, do func(at *resourceInfo) error) (visited int, err error) {
 	var problems []error
 	for _, at := range found {
-		err := k.read(at)
+		err := k.loadObject(at)
 		if err == nil {
 			visited++
 			err = do(at)
@@ -177,35 +177,35 @@ func (k *kubectl) eachOf(found []*info, do func(at *info) error) (visited int, e
 			problems = append(problems, err)
 		}
 	}
-	return visited, together(problems...)
+	return visited, aggregateErrors(problems...)
 }
 
 // printResult prints an object in the requested output format, or by default its name followed by the operation
 // performed.
-func (k *kubectl) say(obj api.Object, done string, dry dryRun) error {
+func (k *kubectl) printResult(obj api.Object, done string, dry dryRun) error {
 	format := k.format()
-	format.Operation = done + dry.after()
+	format.Operation = done + dry.suffix()
 	printer, err := format.Printer()
 	if err != nil {
 		return err
 	}
-	if onlyName := format.Name+format.Template == ""; onlyName || format.Name == "json" && k.printsTypes() {
-		return printer.PrintObj(k.shown(obj), k.Stdout)
+	if onlyName := format.Name+format.Template == ""; onlyName || format.Name == "json" && k.printsTypedObjects() {
+		return printer.PrintObj(k.withServedVersion(obj), k.Stdout)
 	}
-	return printer.PrintObj(k.content(obj), k.Stdout)
+	return printer.PrintObj(k.toUnstructured(obj), k.Stdout)
 }
 
 // printsTypedObjects reports whether the command prints objects that it built itself. Their JSON fields appear in
 // struct order rather than alphabetically.
-func (k *kubectl) printsTypes() bool {
+func (k *kubectl) printsTypedObjects() bool {
 	verb, _, sub := strings.Cut(k.verb, " ")
 	return verb == "create" && sub || slices.Contains([]string{"run", "expose", "autoscale", "set"}, verb)
 }
 
 // patch sends a patch for an object and returns the updated object.
-func (k *kubectl) patch(at *info, kind types.PatchType, patch []byte, dry dryRun) (api.Object, error) {
+func (k *kubectl) patch(at *resourceInfo, kind types.PatchType, patch []byte, dry dryRun) (api.Object, error) {
 	resp, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Namespace: at.namespace, Name: at.name,
-		Patch: patch, PatchType: kind, DryRun: dry == dryServer, FieldManager: k.manager()})
+		Patch: patch, PatchType: kind, DryRun: dry == dryServer, FieldManager: k.fieldManager()})
 	if err != nil {
 		return nil, err
 	}
@@ -213,19 +213,19 @@ func (k *kubectl) patch(at *info, kind types.PatchType, patch []byte, dry dryRun
 }
 
 // fieldManager returns the value of --field-manager, or kubectl-VERB by default.
-func (k *kubectl) manager() string {
-	return cmp.Or(k.text("field-manager"), "kubectl-"+strings.Fields(k.verb)[0])
+func (k *kubectl) fieldManager() string {
+	return cmp.Or(k.stringFlag("field-manager"), "kubectl-"+strings.Fields(k.verb)[0])
 }
 
 // printNoResources prints the message for a selector that matches nothing.
-func (k *kubectl) nothingFound() { k.Failf(0, "No resources found in %s namespace.", k.namespace) }
+func (k *kubectl) printNoResources() { k.Failf(0, "No resources found in %s namespace.", k.namespace) }
 
 // resourceName returns a resource's name as used in error messages, such as deployments.apps.
 func resourceName(res *api.Resource) string { return res.GroupResource().String() }
 
 // splitResourcesAndPairs separates TYPE NAME... arguments from KEY=VALUE and KEY- arguments. what, such as "label", is
 // used in errors (GetResourcesAndPairs in pkg/cmd/util/helpers.go).
-func pairsOf(args []string, what string) (resources, pairs []string, err error) {
+func splitResourcesAndPairs(args []string, what string) (resources, pairs []string, err error) {
 	for _, s := range args {
 		pair := strings.Contains(s, "=") && s[0] != '=' || strings.HasSuffix(s, "-") && s != "-"
 		switch {

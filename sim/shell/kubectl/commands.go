@@ -8,11 +8,11 @@ import (
 	"ksim/sim/shell/kubectl/usage"
 )
 
-type action func(k *kubectl, args []string) error
+type commandFunc func(k *kubectl, args []string) error
 
 // commands returns the modeled kubectl commands by name. If a command's subcommands are not listed, it receives their
 // names as arguments.
-func commands() map[string]action {
+func commands() map[string]commandFunc {
 	all := plainCommands()
 	for name, run := range configCommands() { // any order: each iteration sets a different map key
 		all["config "+name] = func(k *kubectl, args []string) error {
@@ -23,16 +23,16 @@ func commands() map[string]action {
 			return run(k, c, args)
 		}
 	}
-	for name, m := range makings() { // any order: each iteration sets a different map key
+	for name, m := range generators() { // any order: each iteration sets a different map key
 		all["create "+name] = m.run
 	}
 	return all
 }
 
 // plainCommands returns all commands except the subcommands of config and the generators of create.
-func plainCommands() map[string]action {
-	return map[string]action{
-		"annotate":                func(k *kubectl, args []string) error { return k.tag(args, "annotation") },
+func plainCommands() map[string]commandFunc {
+	return map[string]commandFunc{
+		"annotate":                func(k *kubectl, args []string) error { return k.runLabelOrAnnotate(args, "annotation") },
 		"api-resources":           runAPIResources,
 		"api-versions":            runAPIVersions,
 		"apply":                   runApply,
@@ -45,8 +45,8 @@ func plainCommands() map[string]action {
 		"auth whoami":             runWhoAmI,
 		"autoscale":               runAutoscale,
 		"certificate":             needsSubcommand,
-		"certificate approve":     approve,
-		"certificate deny":        deny,
+		"certificate approve":     runCertificateApprove,
+		"certificate deny":        runCertificateDeny,
 		"cluster-info":            runClusterInfo,
 		"cluster-info dump":       runDump,
 		"config":                  needsSubcommand,
@@ -67,7 +67,7 @@ func plainCommands() map[string]action {
 		"explain":                 runExplain,
 		"expose":                  runExpose,
 		"get":                     runGet,
-		"label":                   func(k *kubectl, args []string) error { return k.tag(args, "label") },
+		"label":                   func(k *kubectl, args []string) error { return k.runLabelOrAnnotate(args, "label") },
 		"logs":                    runLogs,
 		"patch":                   runPatch,
 		"port-forward":            runPortForward,
@@ -77,12 +77,12 @@ func plainCommands() map[string]action {
 		"run":                     runRun,
 		"scale":                   runScale,
 		"set":                     needsSubcommand,
-		"set env":                 setting((*setter).env),
-		"set image":               setting((*setter).image),
-		"set resources":           setting((*setter).resources),
-		"set selector":            setting((*setter).selector),
-		"set serviceaccount":      setting((*setter).serviceAccount),
-		"set subject":             setting((*setter).subject),
+		"set env":                 setSubcommand((*setter).env),
+		"set image":               setSubcommand((*setter).image),
+		"set resources":           setSubcommand((*setter).resources),
+		"set selector":            setSubcommand((*setter).selector),
+		"set serviceaccount":      setSubcommand((*setter).serviceAccount),
+		"set subject":             setSubcommand((*setter).subject),
 		"taint":                   runTaint,
 		"top":                     runTop,
 		"uncordon":                func(k *kubectl, args []string) error { return k.runCordon("uncordon", args) },
@@ -99,7 +99,7 @@ func Verbs() []string {
 
 // implementationOf returns the function that implements a command, and the subcommand names to pass to it as arguments.
 // run is nil if the command is not modeled.
-func actionOf(command *usage.Command) (run action, words []string) {
+func implementationOf(command *usage.Command) (run commandFunc, words []string) {
 	all, name := commands(), strings.Fields(command.Path)[1:]
 	for i := len(name); i > 0; i-- {
 		if run := all[strings.Join(name[:i], " ")]; run != nil {
@@ -110,12 +110,12 @@ func actionOf(command *usage.Command) (run action, words []string) {
 }
 
 // isOfflineCommand reports whether a command needs neither a server nor a valid kubeconfig.
-func asksNobody(verb string) bool {
+func isOfflineCommand(verb string) bool {
 	return strings.HasPrefix(verb+" ", "config ")
 }
 
 // unmodeledFlags lists, for each command, the real kubectl's flags that ksim does not support.
-var unmodelledFlags = map[string]string{
+var unmodeledFlags = map[string]string{
 	"api-resources":           "show-managed-fields",
 	"apply":                   "subresource",
 	"apply edit-last-applied": "record validate windows-line-endings",

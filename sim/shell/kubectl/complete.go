@@ -14,7 +14,7 @@ import (
 
 // completionTypes maps a command path prefix to the resource types that the command accepts. A leading "/" marks a
 // command that takes names of that type directly.
-var typesOf = [...][2]string{
+var completionTypes = [...][2]string{
 	{"kubectl rollout pause", "deployment"},
 	{"kubectl rollout resume", "deployment"},
 	{"kubectl rollout", "deployment daemonset statefulset"},
@@ -32,15 +32,15 @@ var typesOf = [...][2]string{
 }
 
 // partialCommandLine is the parsed form of a command line that is still being typed.
-type begunLine struct {
+type partialCommandLine struct {
 	command   *usage.Command
 	args      []string // the command's positional arguments
 	namespace string
 	flag      *usage.Flag // the flag whose value is being completed, if any
 }
 
-func readBegun(all usage.Commands, words []string) begunLine {
-	line := begunLine{command: all.Root(), namespace: "default"}
+func parsePartialCommandLine(all usage.Commands, words []string) partialCommandLine {
+	line := partialCommandLine{command: all.Root(), namespace: "default"}
 	for _, word := range words {
 		value := word
 		if line.flag == nil && strings.HasPrefix(word, "-") {
@@ -49,7 +49,7 @@ func readBegun(all usage.Commands, words []string) begunLine {
 			if line.flag == nil {
 				line.flag = all.Root().Flag(name)
 			}
-			if line.flag != nil && line.flag.Bare != "" {
+			if line.flag != nil && line.flag.NoOptDefault != "" {
 				line.flag = nil
 			}
 			if line.flag == nil || !hasValue {
@@ -57,7 +57,7 @@ func readBegun(all usage.Commands, words []string) begunLine {
 			}
 			value = given
 		}
-		next := all.Below(line.command, word)
+		next := all.Subcommand(line.command, word)
 		switch {
 		case line.flag != nil:
 			if line.flag.Name == "namespace" {
@@ -75,31 +75,31 @@ func readBegun(all usage.Commands, words []string) begunLine {
 
 // Complete returns completion candidates for a kubectl command line, given the preceding words and the partial word
 // prefix.
-func Complete(cluster admin.Cluster, before []string, begun string) []string {
-	all := usage.Read()
-	line := readBegun(all, before)
+func Complete(cluster admin.Cluster, before []string, prefix string) []string {
+	all := usage.LoadCommands()
+	line := parsePartialCommandLine(all, before)
 	command := line.command
 	args := line.args
 	namespace := line.namespace
 	switch subs := all.Subcommands(command); {
 	case line.flag != nil && line.flag.Name == "namespace":
-		return named(cluster, api.Namespaces, "")
+		return objectNames(cluster, api.Namespaces, "")
 	case line.flag != nil:
 		return nil
-	case strings.HasPrefix(begun, "-"):
+	case strings.HasPrefix(prefix, "-"):
 		return flagNames(command, all.Root())
 	case command == all.Root():
 		return Verbs()
 	case len(subs) > 0 && len(args) == 0:
 		return subs
 	}
-	i := slices.IndexFunc(typesOf[:], func(t [2]string) bool { return strings.HasPrefix(command.Path+" ", t[0]+" ") })
+	i := slices.IndexFunc(completionTypes[:], func(t [2]string) bool { return strings.HasPrefix(command.Path+" ", t[0]+" ") })
 	if i < 0 {
 		return nil
 	}
-	kind, isNamed := strings.CutPrefix(typesOf[i][1], "/")
-	if typed, _, slash := strings.Cut(begun, "/"); slash {
-		names := named(cluster, resourceCalled(typed), namespace)
+	kind, isNamed := strings.CutPrefix(completionTypes[i][1], "/")
+	if typed, _, slash := strings.Cut(prefix, "/"); slash {
+		names := objectNames(cluster, resourceByName(typed), namespace)
 		for i := range names {
 			names[i] = typed + "/" + names[i]
 		}
@@ -107,9 +107,9 @@ func Complete(cluster admin.Cluster, before []string, begun string) []string {
 	}
 	switch {
 	case isNamed:
-		return without(named(cluster, resourceCalled(kind), namespace), args)
+		return withoutWords(objectNames(cluster, resourceByName(kind), namespace), args)
 	case len(args) > 0:
-		return without(named(cluster, resourceCalled(args[0]), namespace), args[1:])
+		return withoutWords(objectNames(cluster, resourceByName(args[0]), namespace), args[1:])
 	case kind != "":
 		return strings.Fields(kind)
 	}
@@ -121,7 +121,7 @@ func Complete(cluster admin.Cluster, before []string, begun string) []string {
 	return kinds
 }
 
-func without(words, taken []string) []string {
+func withoutWords(words, taken []string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return slices.Contains(taken, w) })
 }
 
@@ -136,7 +136,7 @@ func flagNames(commands ...*usage.Command) []string {
 	return names
 }
 
-func resourceCalled(name string) *api.Resource {
+func resourceByName(name string) *api.Resource {
 	for _, res := range api.Resources() {
 		if name == res.Plural || name == res.Singular || slices.Contains(res.ShortNames, name) {
 			return res
@@ -146,7 +146,7 @@ func resourceCalled(name string) *api.Resource {
 }
 
 // objectNames returns the names of a resource's objects in the cluster, or nil if res is nil.
-func named(cluster admin.Cluster, res *api.Resource, namespace string) []string {
+func objectNames(cluster admin.Cluster, res *api.Resource, namespace string) []string {
 	if res == nil {
 		return nil
 	}

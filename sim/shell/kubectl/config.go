@@ -55,7 +55,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) > 0 {
 		return helpf("config view", "unexpected arguments: %v", args)
 	}
-	if k.is("minify") {
+	if k.boolFlag("minify") {
 		current := c.context(c.CurrentContext)
 		switch {
 		case c.CurrentContext == "":
@@ -69,7 +69,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	}
 	hide := func(fields map[string]any) {
 		for name, instead := range secretFields { // any order: each field is redacted independently
-			if _, ok := fields[name]; ok && !k.is("raw") {
+			if _, ok := fields[name]; ok && !k.boolFlag("raw") {
 				fields[name] = instead
 			}
 		}
@@ -88,26 +88,26 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	if err != nil {
 		return err
 	}
-	content := plain(c.full())
-	if k.minor() < omitsTimestamps { // older releases also print the empty preferences
+	content := toJSONMap(c.toManifest())
+	if k.clientMinor() < omitsTimestampsSince { // older releases also print the empty preferences
 		content["preferences"] = map[string]any{}
 	}
 	return printer.PrintObj(&unstructured.Unstructured{Object: content}, k.Stdout)
 }
 
 func listContexts(k *kubectl, c *kubeconfig, names []string) error {
-	if format := k.text("output"); format != "" && format != "name" {
+	if format := k.stringFlag("output"); format != "" && format != "name" {
 		return usagef("--output %v is not available in kubectl config get-contexts; resetting to default output format",
 			format)
 	}
-	w := output.Tabs(k.Stdout)
-	if k.text("output") == "" && !k.is("no-headers") {
+	w := output.NewTabWriter(k.Stdout)
+	if k.stringFlag("output") == "" && !k.boolFlag("no-headers") {
 		fmt.Fprint(w, "CURRENT\tNAME\tCLUSTER\tAUTHINFO\tNAMESPACE\n")
 	}
 	for _, context := range c.Contexts {
 		switch {
 		case len(names) > 0 && !slices.Contains(names, context.Name):
-		case k.text("output") == "name":
+		case k.stringFlag("output") == "name":
 			fmt.Fprintln(w, context.Name)
 		default:
 			mark := ""
@@ -128,7 +128,7 @@ func listContexts(k *kubectl, c *kubeconfig, names []string) error {
 }
 
 // unexpectedArgs prints the help of a config subcommand and returns the error for invalid arguments.
-func (k *kubectl) unexpected(args []string) error {
+func (k *kubectl) unexpectedArgs(args []string) error {
 	k.printHelp()
 	return fmt.Errorf("Unexpected args: [%s]", strings.Join(args, " "))
 }

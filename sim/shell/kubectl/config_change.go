@@ -15,7 +15,7 @@ import (
 func useContext(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 1:
-		return k.unexpected(args)
+		return k.unexpectedArgs(args)
 	case args[0] == "":
 		return errors.New("empty context names are not allowed")
 	case c.context(args[0]) == nil:
@@ -23,12 +23,12 @@ func useContext(k *kubectl, c *kubeconfig, args []string) error {
 	}
 	c.CurrentContext = args[0]
 	k.Printf("Switched to context %q.\n", args[0])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 func renameContext(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) != 2 {
-		return k.unexpected(args)
+		return k.unexpectedArgs(args)
 	}
 	context := c.context(args[0])
 	switch {
@@ -44,19 +44,19 @@ func renameContext(k *kubectl, c *kubeconfig, args []string) error {
 		c.CurrentContext = args[1]
 	}
 	k.Printf("Context %q renamed to %q.\n", args[0], args[1])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	name := c.CurrentContext
 	switch {
 	case len(args) > 1:
-		return k.unexpected(args)
-	case !k.is("current") && (len(args) == 0 || args[0] == ""):
+		return k.unexpectedArgs(args)
+	case !k.boolFlag("current") && (len(args) == 0 || args[0] == ""):
 		return errors.New("you must specify a non-empty context name or --current")
-	case k.is("current") && len(args) > 0:
+	case k.boolFlag("current") && len(args) > 0:
 		return errors.New("you cannot specify both a context name and --current")
-	case k.is("current") && name == "":
+	case k.boolFlag("current") && name == "":
 		return errors.New("no current context is set")
 	case len(args) > 0:
 		name = args[0]
@@ -68,11 +68,11 @@ func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	for flag, to := range map[string]*string{"namespace": &context.Context.Namespace, // any order: each iteration sets a different field
 		"cluster": &context.Context.Cluster, "user": &context.Context.User} {
 		if k.flags.Changed(flag) {
-			*to = k.text(flag)
+			*to = k.stringFlag(flag)
 		}
 	}
 	k.Printf("Context %q %s.\n", name, done)
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 func (c *kubeconfig) addContext(name string) *configContext {
@@ -81,7 +81,7 @@ func (c *kubeconfig) addContext(name string) *configContext {
 }
 
 // ensureCluster returns the fields of the named cluster entry, creating it if necessary.
-func (c *kubeconfig) cluster(name string) map[string]any {
+func (c *kubeconfig) ensureCluster(name string) map[string]any {
 	i := slices.IndexFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
 	if i < 0 {
 		i = len(c.Clusters)
@@ -91,7 +91,7 @@ func (c *kubeconfig) cluster(name string) map[string]any {
 }
 
 // ensureUser returns the fields of the named user entry, creating it if necessary.
-func (c *kubeconfig) credentials(name string) map[string]any {
+func (c *kubeconfig) ensureUser(name string) map[string]any {
 	i := slices.IndexFunc(c.Users, func(x configUser) bool { return x.Name == name })
 	if i < 0 {
 		i = len(c.Users)
@@ -106,50 +106,50 @@ func (c *kubeconfig) credentials(name string) map[string]any {
 func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 1:
-		return k.unexpected(args)
-	case k.is("insecure-skip-tls-verify") && k.has("certificate-authority"):
+		return k.unexpectedArgs(args)
+	case k.boolFlag("insecure-skip-tls-verify") && k.hasFlag("certificate-authority"):
 		return errors.New("you cannot specify a certificate authority and insecure mode at the same time")
-	case k.is("embed-certs") && !k.has("certificate-authority"):
+	case k.boolFlag("embed-certs") && !k.hasFlag("certificate-authority"):
 		return errors.New("you must specify a --certificate-authority to embed")
 	}
-	fields := c.cluster(args[0])
+	fields := c.ensureCluster(args[0])
 	if k.flags.Changed("server") {
 		delete(fields, "tls-server-name")
 	}
 	for _, flag := range [...]string{"server", "tls-server-name", "proxy-url"} {
 		k.setField(fields, flag)
 	}
-	if k.is("insecure-skip-tls-verify") {
+	if k.boolFlag("insecure-skip-tls-verify") {
 		fields["insecure-skip-tls-verify"] = true
 		delete(fields, "certificate-authority")
 		delete(fields, "certificate-authority-data")
 	}
-	if k.has("certificate-authority") {
+	if k.hasFlag("certificate-authority") {
 		delete(fields, "insecure-skip-tls-verify")
 	}
 	if err := k.setFile(fields, "certificate-authority"); err != nil {
 		return err
 	}
 	k.Printf("Cluster %q set.\n", args[0])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 // setField copies a flag's value to the kubeconfig field of the same name, if the flag was given.
 func (k *kubectl) setField(fields map[string]any, flag string) {
 	if k.flags.Changed(flag) {
-		fields[flag] = k.text(flag)
+		fields[flag] = k.stringFlag(flag)
 	}
 }
 
 // setFile stores the file path given by a flag or, with --embed-certs, the file's content.
 func (k *kubectl) setFile(fields map[string]any, flag string) error {
-	if !k.has(flag) {
+	if !k.hasFlag(flag) {
 		return nil
 	}
-	path := k.text(flag)
+	path := k.stringFlag(flag)
 	delete(fields, flag)
 	delete(fields, flag+"-data")
-	if !k.is("embed-certs") {
+	if !k.boolFlag("embed-certs") {
 		fields[flag] = k.Env.Path(path)
 		return nil
 	}
@@ -163,10 +163,10 @@ func (k *kubectl) setFile(fields map[string]any, flag string) error {
 
 func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 	var methods []string
-	if k.has("token") {
+	if k.hasFlag("token") {
 		methods = append(methods, "--token")
 	}
-	if k.has("username") || k.has("password") {
+	if k.hasFlag("username") || k.hasFlag("password") {
 		methods = append(methods, "--username/--password")
 	}
 	switch {
@@ -176,11 +176,11 @@ func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 	case len(methods) > 1:
 		return fmt.Errorf("you cannot specify more than one authentication method at the same time: %s",
 			strings.Join(methods, ", "))
-	case k.is("embed-certs") && !k.has("client-certificate") && !k.has("client-key"):
+	case k.boolFlag("embed-certs") && !k.hasFlag("client-certificate") && !k.hasFlag("client-key"):
 		return errors.New("you must specify a --client-certificate or --client-key to embed")
 	}
-	fields := c.credentials(args[0])
-	if k.has("token") {
+	fields := c.ensureUser(args[0])
+	if k.hasFlag("token") {
 		delete(fields, "username")
 		delete(fields, "password")
 	} else if len(methods) > 0 {
@@ -195,7 +195,7 @@ func setCredentials(k *kubectl, c *kubeconfig, args []string) error {
 		}
 	}
 	k.Printf("User %q set.\n", args[0])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 // deleteConfig returns the command that deletes a context, cluster or user.
@@ -225,50 +225,50 @@ func deleteConfig(what string) func(*kubectl, *kubeconfig, []string) error {
 			k.Failf(0, "warning: this removed your active context, use \"kubectl config use-context\" to select a different one")
 		}
 		k.Printf("deleted %s %s from %s\n", what, name, c.path)
-		return k.write(c)
+		return k.writeConfig(c)
 	}
 }
 
 func setProperty(k *kubectl, c *kubeconfig, args []string) error {
 	switch {
 	case len(args) != 2:
-		return k.unexpected(args)
+		return k.unexpectedArgs(args)
 	case args[1] == "":
 		return errors.New("you cannot use set to unset a property")
 	case args[0] == "":
 		return errors.New("you must specify a property")
 	}
-	if err := c.change(args[0], args[1], k.is("set-raw-bytes")); err != nil {
+	if err := c.setByPath(args[0], args[1], k.boolFlag("set-raw-bytes")); err != nil {
 		return err
 	}
 	k.Printf("Property %q set.\n", args[0])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 func unsetProperty(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) != 1 {
-		return k.unexpected(args)
+		return k.unexpectedArgs(args)
 	}
-	if err := c.change(args[0], "", true); err != nil {
+	if err := c.setByPath(args[0], "", true); err != nil {
 		return err
 	}
 	k.Printf("Property %q unset.\n", args[0])
-	return k.write(c)
+	return k.writeConfig(c)
 }
 
 // setByPath sets a property such as contexts.NAME.namespace, or removes it if value is "". NAME may contain dots.
-func (c *kubeconfig) change(property, value string, raw bool) error {
-	wrong := fmt.Errorf("unable to parse %s after [] at api.Config", property)
+func (c *kubeconfig) setByPath(property, value string, raw bool) error {
+	parseErr := fmt.Errorf("unable to parse %s after [] at api.Config", property)
 	kind, rest, _ := strings.Cut(property, ".")
 	if kind == "current-context" {
 		c.CurrentContext = value
 		return nil
 	}
 	if kind != "clusters" && kind != "contexts" && kind != "users" {
-		return wrong
+		return parseErr
 	}
 	name, field := rest, ""
-	if i := strings.LastIndex(rest, "."); i >= 0 && configField(kind, rest[i+1:]) {
+	if i := strings.LastIndex(rest, "."); i >= 0 && isConfigField(kind, rest[i+1:]) {
 		name, field = rest[:i], rest[i+1:]
 	}
 	switch {
@@ -292,16 +292,16 @@ func (c *kubeconfig) change(property, value string, raw bool) error {
 			"user": &context.Context.User}[field] = value
 		return nil
 	}
-	fields := c.credentials
+	fields := c.ensureUser
 	if kind == "clusters" {
-		fields = c.cluster
+		fields = c.ensureCluster
 	}
 	return changeField(fields(name), field, value, raw)
 }
 
 // isConfigField reports whether entries of the given kind (clusters, contexts or users) have a settable field of that
 // name.
-func configField(kind, field string) bool {
+func isConfigField(kind, field string) bool {
 	fields := map[string]string{"contexts": "cluster user namespace",
 		"clusters": "server tls-server-name insecure-skip-tls-verify certificate-authority certificate-authority-data " +
 			"proxy-url disable-compression",

@@ -17,7 +17,7 @@ func (k *kubectl) runCordon(verb string, args []string) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := k.nodes(args)
+	nodes, err := k.selectNodes(args)
 	if err != nil {
 		return err
 	}
@@ -30,14 +30,14 @@ func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 	if len(args) == 0 && !k.flags.Changed("selector") {
 		return dryNone, helpf(verb, "USAGE: %s NODE [flags]", verb)
 	}
-	if len(args) > 0 && k.text("selector") != "" {
+	if len(args) > 0 && k.stringFlag("selector") != "" {
 		return dryNone, helpf(verb, "error: cannot specify both a node name and a --selector option")
 	}
 	return k.dryRun()
 }
 
 // selectNodes fetches the Nodes named as worker-1 or node/worker-1, or else those that match the selector.
-func (k *kubectl) nodes(names []string) ([]*corev1.Node, error) {
+func (k *kubectl) selectNodes(names []string) ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
 	if len(names) == 0 {
 		byLabel, _, err := k.selectors()
@@ -82,7 +82,7 @@ func (k *kubectl) cordon(verb string, nodes []*corev1.Node, dry dryRun) {
 	}
 	for _, node := range nodes {
 		if node.Spec.Unschedulable == wanted {
-			k.Printf("node/%s already %sed%s\n", node.Name, verb, dry.after())
+			k.Printf("node/%s already %sed%s\n", node.Name, verb, dry.suffix())
 			continue
 		}
 		if dry != dryClient {
@@ -92,6 +92,6 @@ func (k *kubectl) cordon(verb string, nodes []*corev1.Node, dry dryRun) {
 				continue
 			}
 		}
-		k.Printf("node/%s %sed%s\n", node.Name, verb, dry.after())
+		k.Printf("node/%s %sed%s\n", node.Name, verb, dry.suffix())
 	}
 }

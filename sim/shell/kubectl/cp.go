@@ -63,22 +63,22 @@ func (k *kubectl) startTar(at fileSpec) (*program.Environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := k.execute(pod, container, url.Values{"command": {"tar", "--version"}}); err != nil {
+	if _, err := k.execInContainer(pod, container, url.Values{"command": {"tar", "--version"}}); err != nil {
 		return nil, err
 	}
-	run := k.runOf(pod, container)
+	run := k.runningContainer(pod, container)
 	if run == nil {
 		return nil, &exitError{status: program.ExitKilled, message: "command terminated with exit code 137"}
 	}
 	return run.Environment(), nil
 }
 
-func exists(env *program.Environment, name string) bool {
+func pathExists(env *program.Environment, name string) bool {
 	return env.Machine.Disk().Exists(env.Path(name)) || env.IsDir(env.Path(name))
 }
 
 func (k *kubectl) copyToPod(from string, to fileSpec) error {
-	if !exists(k.Env, from) {
+	if !pathExists(k.Env, from) {
 		return fmt.Errorf("%s doesn't exist in local filesystem", from)
 	}
 	there, err := k.startTar(to)
@@ -103,7 +103,7 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	default:
 		k.status = k.Failf(2, "tar: %s", gnu)
 	}
-	k.tellStatus()
+	k.printExitCode()
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 	if err != nil {
 		return err
 	}
-	absolute, found := path.IsAbs(from.path), exists(there, from.path)
+	absolute, found := path.IsAbs(from.path), pathExists(there, from.path)
 	switch {
 	case there.BusyBox && !found:
 		k.Printf("tar: %s: No such file or directory\ntar: error exit delayed from previous errors\n", from.path)

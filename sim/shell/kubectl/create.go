@@ -19,30 +19,30 @@ func runCreate(k *kubectl, args []string) error {
 	switch {
 	case len(args) > 0:
 		return helpf("create", "Unexpected args: %v", args)
-	case k.has("edit"):
+	case k.hasFlag("edit"):
 		return errors.New("kubectl create --edit is not modelled by ksim")
 	}
 	dry, err := k.dryRun()
 	switch {
 	case err != nil:
 		return err
-	case !k.has("filename") && !k.has("kustomize"):
+	case !k.hasFlag("filename") && !k.hasFlag("kustomize"):
 		return errors.New("must specify one of -f and -k")
-	case k.has("raw"):
-		return k.postRaw(k.text("raw"))
+	case k.hasFlag("raw"):
+		return k.postRaw(k.stringFlag("raw"))
 	}
 	list, problems := k.documents()
-	return k.each(list, problems, func(d *document) error {
-		if k.is("save-config") {
-			if err := d.remember(); err != nil {
-				return inFile("creating", d.file, err)
+	return k.forEachDocument(list, problems, func(d *document) error {
+		if k.boolFlag("save-config") {
+			if err := d.prepareWithAnnotation(); err != nil {
+				return addSourceToError("creating", d.file, err)
 			}
 		}
 		obj, err := k.createObject(d.mapping.Resource, d.object, dry)
 		if err != nil {
-			return inFile("creating", d.file, err)
+			return addSourceToError("creating", d.file, err)
 		}
-		return k.say(obj, "created", dry)
+		return k.printResult(obj, "created", dry)
 	})
 }
 
@@ -53,7 +53,7 @@ func (k *kubectl) createObject(res *api.Resource, obj api.Object, dry dryRun) (a
 		return obj, nil
 	}
 	resp, err := k.do(&api.Request{Verb: api.Create, Resource: res, Namespace: obj.GetNamespace(), Name: obj.GetName(),
-		Object: obj, DryRun: dry == dryServer, FieldManager: k.manager()})
+		Object: obj, DryRun: dry == dryServer, FieldManager: k.fieldManager()})
 	if err != nil {
 		return nil, err
 	}
@@ -61,14 +61,14 @@ func (k *kubectl) createObject(res *api.Resource, obj api.Object, dry dryRun) (a
 }
 
 // generator is a subcommand of create that builds an object from a name and flags.
-type making struct {
-	make   func(k *kubectl, name string, command []string) (api.Object, error)
-	failed string // text to put before the server's error message; may be empty
+type generator struct {
+	build       func(k *kubectl, name string, command []string) (api.Object, error)
+	errorPrefix string // text to put before the server's error message; may be empty
 }
 
 // generators returns the generator subcommands of create by name.
-func makings() map[string]making {
-	all := map[string]making{
+func generators() map[string]generator {
+	all := map[string]generator{
 		"clusterrole":            {newClusterRole, ""},
 		"clusterrolebinding":     {newClusterRoleBinding, "failed to create clusterrolebinding: "},
 		"configmap":              {newConfigMap, "failed to create configmap: "},
@@ -77,7 +77,7 @@ func makings() map[string]making {
 		"ingress":                {newIngress, "failed to create ingress: "},
 		"job":                    {newJob, "failed to create job: "},
 		"namespace":              {newNamespace, ""},
-		"poddisruptionbudget":    {newBudget, "failed to create poddisruptionbudgets: "},
+		"poddisruptionbudget":    {newPodDisruptionBudget, "failed to create poddisruptionbudgets: "},
 		"priorityclass":          {newPriorityClass, "failed to create priorityclass: "},
 		"quota":                  {newQuota, "failed to create quota: "},
 		"role":                   {newRole, ""},
@@ -89,14 +89,14 @@ func makings() map[string]making {
 	}
 	for _, kind := range [...]corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort,
 		corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName} {
-		all["service "+strings.ToLower(string(kind))] = making{
+		all["service "+strings.ToLower(string(kind))] = generator{
 			func(k *kubectl, name string, _ []string) (api.Object, error) { return k.newService(name, kind) },
 			fmt.Sprintf("failed to create %s service: ", kind)}
 	}
 	return all
 }
 
-func (m making) run(k *kubectl, args []string) error {
+func (m generator) run(k *kubectl, args []string) error {
 	given := k.flags.ArgsLenAtDash()
 	if given < 0 {
 		given = len(args)
@@ -108,37 +108,37 @@ func (m making) run(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	obj, err := m.make(k, args[0], args[1:])
+	obj, err := m.build(k, args[0], args[1:])
 	if err != nil {
 		return err
 	}
 	obj.SetName(args[0])
-	if k.has("append-hash") {
+	if k.hasFlag("append-hash") {
 		obj.SetName(args[0] + "-" + contentHash(obj))
 	}
-	return k.make(obj, m.failed, dry)
+	return k.createAndPrint(obj, m.errorPrefix, dry)
 }
 
 // createAndPrint creates an object and prints the result.
-func (k *kubectl) make(obj api.Object, failed string, dry dryRun) error {
+func (k *kubectl) createAndPrint(obj api.Object, errorPrefix string, dry dryRun) error {
 	res := api.ResourceOf(obj)
 	if res.Namespaced && (dry != dryClient || k.flags.Changed("namespace")) {
 		obj.SetNamespace(k.namespace)
 	}
-	if k.is("save-config") {
+	if k.boolFlag("save-config") {
 		saveConfig(obj)
 	}
 	made, err := k.createObject(res, obj, dry)
-	if err != nil && failed != "" {
-		return fmt.Errorf("%s%v", failed, err)
+	if err != nil && errorPrefix != "" {
+		return fmt.Errorf("%s%v", errorPrefix, err)
 	}
 	if err != nil {
 		return err
 	}
-	return k.say(made, "created", dry)
+	return k.printResult(made, "created", dry)
 }
 
-func required(k *kubectl, flag string) error {
+func requireFlag(k *kubectl, flag string) error {
 	if k.flags.Changed(flag) {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (k *kubectl) postRaw(path string) error {
 	}
 	text := ""
 	if files[0] == "-" {
-		text = k.Stdin.All(k.proc)
+		text = k.Stdin.ReadAll(k.proc)
 	} else {
 		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(files[0]))
 		if err != nil {
@@ -166,7 +166,7 @@ func (k *kubectl) postRaw(path string) error {
 		}
 		text = string(data)
 	}
-	r, err := k.requestOf("POST", path)
+	r, err := k.requestForPath("POST", path)
 	if err != nil {
 		return err
 	}
@@ -194,6 +194,6 @@ func (k *kubectl) postRaw(path string) error {
 		k.Printf("%s\n", `{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success","code":201}`)
 		return nil
 	}
-	k.Printf("%s\n", encode(k.contentFor(r, resp.Object)))
+	k.Printf("%s\n", mustMarshal(k.contentFor(r, resp.Object)))
 	return nil
 }

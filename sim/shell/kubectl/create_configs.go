@@ -23,13 +23,13 @@ func newServiceAccount(*kubectl, string, []string) (api.Object, error) {
 }
 
 func newQuota(k *kubectl, _ string, _ []string) (api.Object, error) {
-	hard, err := resourceList(k.text("hard"))
+	hard, err := parseResourceList(k.stringFlag("hard"))
 	if err != nil {
 		return nil, err
 	}
 	quota := &corev1.ResourceQuota{}
 	quota.Spec.Hard = hard
-	if scopes := k.text("scopes"); scopes != "" {
+	if scopes := k.stringFlag("scopes"); scopes != "" {
 		for _, scope := range strings.Split(scopes, ",") {
 			if scope == "" {
 				return nil, errors.New("invalid resource quota scope \"\"")
@@ -71,7 +71,7 @@ func newConfigMap(k *kubectl, name string, _ []string) (api.Object, error) {
 }
 
 func newSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
-	s := &corev1.Secret{Type: corev1.SecretType(k.text("type"))}
+	s := &corev1.Secret{Type: corev1.SecretType(k.stringFlag("type"))}
 	err := k.eachKey(func(key string, value []byte) error {
 		if wrong := validation.IsConfigMapKey(key); len(wrong) > 0 {
 			return fmt.Errorf("%q is not valid key name for a Secret %s", key, strings.Join(wrong, ";"))
@@ -89,15 +89,15 @@ func newSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 }
 
 func newTLSSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
-	if k.text("key") == "" || k.text("cert") == "" {
+	if k.stringFlag("key") == "" || k.stringFlag("cert") == "" {
 		return nil, errors.New("key and cert must be specified")
 	}
 	s := &corev1.Secret{Type: corev1.SecretTypeTLS, Data: map[string][]byte{}}
 	for _, pair := range [...][2]string{{corev1.TLSCertKey, "cert"}, {corev1.TLSPrivateKeyKey, "key"}} {
 		key, flag := pair[0], pair[1]
-		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(k.text(flag)))
+		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(k.stringFlag(flag)))
 		if err != nil {
-			return nil, fmt.Errorf("Cannot read file %v, open %v: no such file or directory", k.text(flag), k.text(flag))
+			return nil, fmt.Errorf("Cannot read file %v, open %v: no such file or directory", k.stringFlag(flag), k.stringFlag(flag))
 		}
 		s.Data[key] = data
 	}
@@ -105,7 +105,7 @@ func newTLSSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 }
 
 func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
-	user, password := k.text("docker-username"), k.text("docker-password")
+	user, password := k.stringFlag("docker-username"), k.stringFlag("docker-password")
 	if user == "" || password == "" {
 		return nil, errors.New("either --from-file or the combination of --docker-username, --docker-password and " +
 			"--docker-server is required")
@@ -115,8 +115,8 @@ func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 		Password string `json:"password,omitempty"`
 		Email    string `json:"email,omitempty"`
 		Auth     string `json:"auth,omitempty"`
-	}{user, password, k.text("docker-email"), base64.StdEncoding.EncodeToString([]byte(user + ":" + password))}
-	text, err := json.Marshal(map[string]any{"auths": map[string]any{k.text("docker-server"): entry}})
+	}{user, password, k.stringFlag("docker-email"), base64.StdEncoding.EncodeToString([]byte(user + ":" + password))}
+	text, err := json.Marshal(map[string]any{"auths": map[string]any{k.stringFlag("docker-server"): entry}})
 	return &corev1.Secret{Type: corev1.SecretTypeDockerConfigJson,
 		Data: map[string][]byte{corev1.DockerConfigJsonKey: text}}, err
 }
@@ -130,7 +130,7 @@ func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
 		return errors.New("from-env-file cannot be combined with from-file or from-literal")
 	}
 	for _, source := range files {
-		if err := k.fromFile(source, add); err != nil {
+		if err := k.addFromFile(source, add); err != nil {
 			return err
 		}
 	}
@@ -144,7 +144,7 @@ func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
 		}
 	}
 	for _, file := range envFiles {
-		if err := k.fromEnvFile(file, add); err != nil {
+		if err := k.addFromEnvFile(file, add); err != nil {
 			return err
 		}
 	}
@@ -152,7 +152,7 @@ func (k *kubectl) eachKey(add func(key string, value []byte) error) error {
 }
 
 // addFromFile adds one file, given as FILE or KEY=FILE, or all files in a directory.
-func (k *kubectl) fromFile(source string, add func(string, []byte) error) error {
+func (k *kubectl) addFromFile(source string, add func(string, []byte) error) error {
 	key, file, named := strings.Cut(source, "=")
 	switch {
 	case !named:
@@ -188,7 +188,7 @@ func (k *kubectl) fromFile(source string, add func(string, []byte) error) error 
 }
 
 // addFromEnvFile adds the KEY=VALUE lines of a file. A bare KEY takes its value from the environment.
-func (k *kubectl) fromEnvFile(file string, add func(string, []byte) error) error {
+func (k *kubectl) addFromEnvFile(file string, add func(string, []byte) error) error {
 	data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(file))
 	if err != nil {
 		return fmt.Errorf("error reading %s: no such file or directory", file)

@@ -16,18 +16,18 @@ import (
 // Models kubectl create ingress (pkg/cmd/create/create_ingress.go, v0.36).
 
 // ingressRulePattern matches a --rule value: HOST/PATH=SERVICE:PORT[,tls[=SECRET]].
-const ingressRule = `^[\w*\-.]*/.*=[\w\-]+:[\w\-]+(,tls=?[\w\-]*)?`
+const ingressRulePattern = `^[\w*\-.]*/.*=[\w\-]+:[\w\-]+(,tls=?[\w\-]*)?`
 
 func newIngress(k *kubectl, _ string, _ []string) (api.Object, error) {
 	rules, _ := k.flags.GetStringArray("rule")       // cannot fail: the command defines this flag
 	notes, _ := k.flags.GetStringArray("annotation") // cannot fail: the command defines this flag
-	backend := k.text("default-backend")
+	backend := k.stringFlag("default-backend")
 	if backend == "" && len(rules) == 0 {
 		return nil, errors.New("not enough information provided: every ingress has to either specify a default-backend " +
 			"(which catches all traffic) or a list of rules (which catch specific paths)")
 	}
 	ingress := &networkingv1.Ingress{}
-	pattern := regexp.MustCompile(ingressRule)
+	pattern := regexp.MustCompile(ingressRulePattern)
 	for _, rule := range rules {
 		if !pattern.MatchString(rule) {
 			return nil, fmt.Errorf("rule %s is invalid and should be in format host/path=svcname:svcport[,tls[=secret]]", rule)
@@ -51,7 +51,7 @@ func newIngress(k *kubectl, _ string, _ []string) (api.Object, error) {
 		service := ingressBackend(backend)
 		ingress.Spec.DefaultBackend = &service
 	}
-	if class := k.text("class"); class != "" {
+	if class := k.stringFlag("class"); class != "" {
 		ingress.Spec.IngressClassName = &class
 	}
 	return ingress, nil

@@ -22,16 +22,16 @@ func newRole(k *kubectl, _ string, _ []string) (api.Object, error) {
 }
 
 func newClusterRole(k *kubectl, _ string, _ []string) (api.Object, error) {
-	text := k.text("aggregation-rule")
+	text := k.stringFlag("aggregation-rule")
 	if text == "" {
 		rules, err := k.policyRules()
 		return &rbacv1.ClusterRole{Rules: rules}, err
 	}
-	if k.has("verb") || k.has("resource") || k.has("resource-name") || k.has("non-resource-url") {
+	if k.hasFlag("verb") || k.hasFlag("resource") || k.hasFlag("resource-name") || k.hasFlag("non-resource-url") {
 		return nil, errors.New("aggregation rule must be specified without nonResourceURLs, verbs, resources or " +
 			"resourceNames")
 	}
-	chosen, err := labelsFrom(text)
+	chosen, err := parseLabels(text)
 	return &rbacv1.ClusterRole{AggregationRule: &rbacv1.AggregationRule{
 		ClusterRoleSelectors: []metav1.LabelSelector{{MatchLabels: chosen}}}}, err
 }
@@ -124,7 +124,7 @@ func checkSpecialVerbs(verbs []string, res *api.Resource) error {
 }
 
 func newRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error) {
-	role, clusterRole := k.text("role"), k.text("clusterrole")
+	role, clusterRole := k.stringFlag("role"), k.stringFlag("clusterrole")
 	if (role == "") == (clusterRole == "") {
 		return nil, errors.New("exactly one of clusterrole or role must be specified")
 	}
@@ -138,12 +138,12 @@ func newRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error) {
 }
 
 func newClusterRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error) {
-	if err := required(k, "clusterrole"); err != nil {
+	if err := requireFlag(k, "clusterrole"); err != nil {
 		return nil, err
 	}
 	subjects, err := k.subjects()
 	return &rbacv1.ClusterRoleBinding{Subjects: subjects, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName,
-		Kind: "ClusterRole", Name: k.text("clusterrole")}}, err
+		Kind: "ClusterRole", Name: k.stringFlag("clusterrole")}}, err
 }
 
 // subjects returns the binding subjects given by --user, --group and --serviceaccount.

@@ -23,14 +23,14 @@ func (k *kubectl) newService(name string, kind corev1.ServiceType) (api.Object, 
 	nodePort := 0
 	switch kind {
 	case corev1.ServiceTypeClusterIP:
-		s.Spec.ClusterIP = k.text("clusterip")
+		s.Spec.ClusterIP = k.stringFlag("clusterip")
 	case corev1.ServiceTypeNodePort:
 		nodePort, _ = k.flags.GetInt("node-port") // cannot fail: the command defines this flag
 	case corev1.ServiceTypeExternalName:
-		if err := required(k, "external-name"); err != nil {
+		if err := requireFlag(k, "external-name"); err != nil {
 			return nil, err
 		}
-		s.Spec.ExternalName = k.text("external-name")
+		s.Spec.ExternalName = k.stringFlag("external-name")
 		if len(validation.IsDNS1123Subdomain(s.Spec.ExternalName)) > 0 {
 			return nil, fmt.Errorf("invalid service external name %s", s.Spec.ExternalName)
 		}

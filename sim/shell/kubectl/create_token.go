@@ -28,9 +28,9 @@ func runCreateToken(k *kubectl, args []string) error {
 		seconds := int64(duration / time.Second)
 		request.Spec.ExpirationSeconds = &seconds
 	}
-	if kind := k.text("bound-object-kind"); kind != "" {
+	if kind := k.stringFlag("bound-object-kind"); kind != "" {
 		request.Spec.BoundObjectRef = &authenticationv1.BoundObjectReference{Kind: kind, APIVersion: "v1",
-			Name: k.text("bound-object-name"), UID: types.UID(k.text("bound-object-uid"))}
+			Name: k.stringFlag("bound-object-name"), UID: types.UID(k.stringFlag("bound-object-uid"))}
 	}
 	resp, err := k.do(&api.Request{Verb: api.Create, Resource: api.ServiceAccounts, Subresource: "token",
 		Namespace: k.namespace, Name: args[0], Object: request})
@@ -38,16 +38,16 @@ func runCreateToken(k *kubectl, args []string) error {
 		return fmt.Errorf("failed to create token: %v", err)
 	}
 	answer := resp.Object.(*authenticationv1.TokenRequest)
-	if !k.has("output") && !k.has("template") {
+	if !k.hasFlag("output") && !k.hasFlag("template") {
 		k.Printf("%s\n", answer.Status.Token)
 		return nil
 	}
 	answer.SetGroupVersionKind(authenticationv1.SchemeGroupVersion.WithKind("TokenRequest"))
-	return k.say(answer, "created", dryNone)
+	return k.printResult(answer, "created", dryNone)
 }
 
 func (k *kubectl) checkToken(duration time.Duration, audiences []string) error {
-	kind, name := k.text("bound-object-kind"), k.text("bound-object-name")
+	kind, name := k.stringFlag("bound-object-kind"), k.stringFlag("bound-object-name")
 	switch {
 	case duration < 0:
 		return errors.New("--duration must be greater than or equal to 0")
@@ -57,7 +57,7 @@ func (k *kubectl) checkToken(duration time.Duration, audiences []string) error {
 		return errors.New("--audience must not be an empty string")
 	case kind == "" && name != "":
 		return errors.New("--bound-object-name can only be set if --bound-object-kind is provided")
-	case kind == "" && k.has("bound-object-uid"):
+	case kind == "" && k.hasFlag("bound-object-uid"):
 		return errors.New("--bound-object-uid can only be set if --bound-object-kind is provided")
 	case kind != "" && !slices.Contains([]string{"Node", "Pod", "Secret"}, kind):
 		return errors.New("supported --bound-object-kind values are Node, Pod, Secret")

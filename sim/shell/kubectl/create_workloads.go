@@ -25,7 +25,7 @@ import (
 func newNamespace(*kubectl, string, []string) (api.Object, error) { return &corev1.Namespace{}, nil }
 
 func newDeployment(k *kubectl, name string, command []string) (api.Object, error) {
-	if err := required(k, "image"); err != nil {
+	if err := requireFlag(k, "image"); err != nil {
 		return nil, err
 	}
 	images, _ := k.flags.GetStringSlice("image") // cannot fail: the command defines this flag
@@ -68,7 +68,7 @@ func (k *kubectl) containerName(image string) string {
 }
 
 func newJob(k *kubectl, name string, command []string) (api.Object, error) {
-	image, from := k.text("image"), k.text("from")
+	image, from := k.stringFlag("image"), k.stringFlag("from")
 	switch {
 	case (image == "") == (from == ""):
 		return nil, errors.New("either --image or --from must be specified")
@@ -112,23 +112,23 @@ func (k *kubectl) jobFrom(from string) (api.Object, error) {
 
 func newCronJob(k *kubectl, name string, command []string) (api.Object, error) {
 	for _, flag := range [...]string{"image", "schedule"} {
-		if err := required(k, flag); err != nil {
+		if err := requireFlag(k, flag); err != nil {
 			return nil, err
 		}
 	}
 	cron := &batchv1.CronJob{}
-	cron.Spec.Schedule = k.text("schedule")
+	cron.Spec.Schedule = k.stringFlag("schedule")
 	cron.Spec.JobTemplate.Name = name
-	cron.Spec.JobTemplate.Spec.Template.Spec = podSpecFor(name, k.text("image"), command,
-		corev1.RestartPolicy(cmp.Or(k.text("restart"), string(corev1.RestartPolicyOnFailure))))
+	cron.Spec.JobTemplate.Spec.Template.Spec = podSpecFor(name, k.stringFlag("image"), command,
+		corev1.RestartPolicy(cmp.Or(k.stringFlag("restart"), string(corev1.RestartPolicyOnFailure))))
 	return cron, nil
 }
 
-func newBudget(k *kubectl, _ string, _ []string) (api.Object, error) {
-	least, most := k.text("min-available"), k.text("max-unavailable")
+func newPodDisruptionBudget(k *kubectl, _ string, _ []string) (api.Object, error) {
+	least, most := k.stringFlag("min-available"), k.stringFlag("max-unavailable")
 	amount := regexp.MustCompile(`^[0-9]+%?$`)
 	switch {
-	case k.text("selector") == "":
+	case k.stringFlag("selector") == "":
 		return nil, errors.New("a selector must be specified")
 	case least == "" && most == "":
 		return nil, errors.New("one of min-available or max-unavailable must be specified")
@@ -139,7 +139,7 @@ func newBudget(k *kubectl, _ string, _ []string) (api.Object, error) {
 	case most != "" && !amount.MatchString(most):
 		return nil, errors.New("invalid format specified for max-unavailable")
 	}
-	selector, err := metav1.ParseToLabelSelector(k.text("selector"))
+	selector, err := metav1.ParseToLabelSelector(k.stringFlag("selector"))
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func newBudget(k *kubectl, _ string, _ []string) (api.Object, error) {
 
 func newPriorityClass(k *kubectl, _ string, _ []string) (api.Object, error) {
 	value, _ := k.flags.GetInt32("value") // cannot fail: the command defines this flag
-	policy := corev1.PreemptionPolicy(k.text("preemption-policy"))
-	return &schedulingv1.PriorityClass{Value: value, GlobalDefault: k.is("global-default"),
-		Description: k.text("description"), PreemptionPolicy: &policy}, nil
+	policy := corev1.PreemptionPolicy(k.stringFlag("preemption-policy"))
+	return &schedulingv1.PriorityClass{Value: value, GlobalDefault: k.boolFlag("global-default"),
+		Description: k.stringFlag("description"), PreemptionPolicy: &policy}, nil
 }

@@ -21,7 +21,7 @@ import (
 // debugging profiles. Leaves out: --custom, --filename.
 
 // debugger is the state of one kubectl debug.
-type debugging struct {
+type debugger struct {
 	*kubectl
 	command []string
 	images  map[string]string // the value of --set-image
@@ -29,22 +29,22 @@ type debugging struct {
 }
 
 func runDebug(k *kubectl, args []string) error {
-	if k.minor() < 20 {
+	if k.clientMinor() < 20 {
 		return errors.New(`unknown command "debug" for "kubectl"`)
 	}
-	d := &debugging{kubectl: k, profile: k.text("profile")}
+	d := &debugger{kubectl: k, profile: k.stringFlag("profile")}
 	if dash := k.flags.ArgsLenAtDash(); dash >= 0 {
 		args, d.command = args[:dash], args[dash:]
 	}
-	if k.minor() < 36 && !k.flags.Changed("profile") {
+	if k.clientMinor() < 36 && !k.flags.Changed("profile") {
 		d.profile = "legacy"
 	}
 	d.images, _ = k.flags.GetStringToString("set-image") // cannot fail: the command defines this flag
-	if err := d.check(args); err != nil {
+	if err := d.validate(args); err != nil {
 		return err
 	}
-	if target := k.text("target"); target != "" {
-		d.tell("Targeting container %q. If you don't see processes from this container it may be because the container "+
+	if target := k.stringFlag("target"); target != "" {
+		d.printUnlessQuiet("Targeting container %q. If you don't see processes from this container it may be because the container "+
 			"runtime doesn't support this feature.", target)
 	}
 	for _, name := range args {
@@ -55,25 +55,25 @@ func runDebug(k *kubectl, args []string) error {
 	return nil
 }
 
-func (d *debugging) tell(format string, args ...any) {
-	if !d.is("quiet") {
+func (d *debugger) printUnlessQuiet(format string, args ...any) {
+	if !d.boolFlag("quiet") {
 		d.Printf(format+"\n", args...)
 	}
 }
 
-func (d *debugging) check(names []string) error {
-	image := d.text("image")
-	copies := d.text("copy-to") != ""
-	container := d.text("container")
+func (d *debugger) validate(names []string) error {
+	image := d.stringFlag("image")
+	copies := d.stringFlag("copy-to") != ""
+	container := d.stringFlag("container")
 	for _, flag := range []string{"replace", "same-node", "set-image"} {
 		if d.flags.Changed(flag) && !copies {
 			return fmt.Errorf("--%s may only be used with --copy-to.", flag)
 		}
 	}
-	switch pull := d.text("image-pull-policy"); {
+	switch pull := d.stringFlag("image-pull-policy"); {
 	case !slices.Contains([]string{"legacy", "general", "baseline", "restricted", "netadmin", "sysadmin"}, d.profile):
 		return fmt.Errorf("unknown profile: %s", d.profile)
-	case d.is("attach") && image == "" && container == "":
+	case d.boolFlag("attach") && image == "" && container == "":
 		return errors.New("you must specify --container or create a new container using --image in order to attach.")
 	case copies && image == "" && len(d.images) == 0 && len(d.command) == 0:
 		return errors.New("you must specify --image, --set-image or command arguments.")
@@ -87,16 +87,16 @@ func (d *debugging) check(names []string) error {
 		return errors.New("NAME or filename is required for debug")
 	case !slices.Contains([]string{"", "Always", "IfNotPresent", "Never"}, pull):
 		return fmt.Errorf("invalid image pull policy: %s", pull)
-	case copies && d.text("target") != "":
+	case copies && d.stringFlag("target") != "":
 		return errors.New("--target is incompatible with --copy-to. Use --share-processes instead.")
-	case d.is("tty") && !d.is("stdin"):
+	case d.boolFlag("tty") && !d.boolFlag("stdin"):
 		return errors.New("-i/--stdin is required for containers with -t/--tty=true")
 	}
 	return nil
 }
 
 // debug starts the debug container for one pod or node, and attaches to it if requested.
-func (d *debugging) debug(name string) error {
+func (d *debugger) debug(name string) error {
 	obj, err := d.objectNamed(name)
 	if err != nil {
 		return err
@@ -105,25 +105,25 @@ func (d *debugging) debug(name string) error {
 	var container string
 	switch target := obj.(type) {
 	case *corev1.Node:
-		pod, container, err = d.onNode(target)
+		pod, container, err = d.createNodeDebugPod(target)
 	case *corev1.Pod:
 		pod = target
-		if d.text("copy-to") != "" {
-			pod, container, err = d.inCopy(target)
+		if d.stringFlag("copy-to") != "" {
+			pod, container, err = d.createPodCopy(target)
 		} else {
-			container, err = d.inPod(target)
+			container, err = d.addEphemeralContainer(target)
 		}
 	default:
 		return fmt.Errorf("%q not supported by debug", api.ResourceOf(obj).GVK)
 	}
-	if attach := d.is("attach") || d.is("stdin") && !d.flags.Changed("attach"); err != nil || !attach || container == "" {
+	if attach := d.boolFlag("attach") || d.boolFlag("stdin") && !d.flags.Changed("attach"); err != nil || !attach || container == "" {
 		return err
 	}
-	return d.attached(pod, container, "true")
+	return d.attach(pod, container, "true")
 }
 
 // randomSuffix returns five random characters for a generated name.
-func (d *debugging) suffix() string {
+func (d *debugger) randomSuffix() string {
 	const alphabet = "bcdfghjklmnpqrstvwxz2456789" // the alphabet of apimachinery's pkg/util/rand
 	random, letters := d.proc.Kernel().Rand("kubectl"), make([]byte, 5)
 	for i := range letters {
@@ -133,22 +133,22 @@ func (d *debugging) suffix() string {
 }
 
 // debugContainerName returns the name of a new debug container: the value of --container, or a generated one.
-func (d *debugging) name() string {
-	name := d.text("container")
+func (d *debugger) debugContainerName() string {
+	name := d.stringFlag("container")
 	if name == "" {
-		name = "debugger-" + d.suffix()
-		d.tell("Defaulting debug container name to %s.", name)
+		name = "debugger-" + d.randomSuffix()
+		d.printUnlessQuiet("Defaulting debug container name to %s.", name)
 	}
 	return name
 }
 
 // configureContainer applies the flags and the profile to the debug container.
-func (d *debugging) fill(c *corev1.Container, onNode bool) {
-	c.Image = cmp.Or(d.text("image"), c.Image)
-	c.Stdin = d.is("stdin")
-	c.TTY = d.is("tty")
-	c.ImagePullPolicy = cmp.Or(corev1.PullPolicy(d.text("image-pull-policy")), c.ImagePullPolicy)
-	if len(d.command) > 0 && d.is("arguments-only") {
+func (d *debugger) configureContainer(c *corev1.Container, onNode bool) {
+	c.Image = cmp.Or(d.stringFlag("image"), c.Image)
+	c.Stdin = d.boolFlag("stdin")
+	c.TTY = d.boolFlag("tty")
+	c.ImagePullPolicy = cmp.Or(corev1.PullPolicy(d.stringFlag("image-pull-policy")), c.ImagePullPolicy)
+	if len(d.command) > 0 && d.boolFlag("arguments-only") {
 		c.Args = d.command
 	} else if len(d.command) > 0 {
 		c.Command, c.Args = d.command, nil
@@ -181,11 +181,11 @@ func (d *debugging) fill(c *corev1.Container, onNode bool) {
 }
 
 // addEphemeralContainer adds an ephemeral debug container to a pod and returns its name.
-func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
-	c := corev1.Container{Name: d.name()}
-	d.fill(&c, false)
+func (d *debugger) addEphemeralContainer(pod *corev1.Pod) (string, error) {
+	c := corev1.Container{Name: d.debugContainerName()}
+	d.configureContainer(&c, false)
 	added := corev1.EphemeralContainer{EphemeralContainerCommon: corev1.EphemeralContainerCommon(c),
-		TargetContainerName: d.text("target")}
+		TargetContainerName: d.stringFlag("target")}
 	type object = map[string]any
 	order := []object{}
 	for _, other := range append(slices.Clone(pod.Spec.EphemeralContainers), added) {
@@ -195,7 +195,7 @@ func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
 		"$setElementOrder/ephemeralContainers": order}})
 	_, err := d.do(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
 		Namespace: pod.Namespace, Name: pod.Name, Patch: patch, PatchType: types.StrategicMergePatchType})
-	if served := d.release(); api.IsNotFound(err) && served != nil && served.Minor < 23 {
+	if served := d.serverRelease(); api.IsNotFound(err) && served != nil && served.Minor < 23 {
 		err = errors.New(`ephemeral containers are disabled for this cluster (error from server: "the server could not ` +
 			`find the requested resource").`)
 	}
@@ -203,26 +203,26 @@ func (d *debugging) inPod(pod *corev1.Pod) (string, error) {
 }
 
 // createPodCopy creates a copy of a pod. It returns the copy and the name of its debug container, or "" if it has none.
-func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, err error) {
-	pod = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: d.text("copy-to"), Namespace: original.Namespace,
+func (d *debugger) createPodCopy(original *corev1.Pod) (pod *corev1.Pod, name string, err error) {
+	pod = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: d.stringFlag("copy-to"), Namespace: original.Namespace,
 		Annotations: original.Annotations}, Spec: *original.Spec.DeepCopy()}
 	spec := &pod.Spec
 	spec.EphemeralContainers = nil
-	if !d.is("same-node") {
+	if !d.boolFlag("same-node") {
 		spec.NodeName = ""
 	}
 	if d.flags.Changed("share-processes") {
-		spec.ShareProcessNamespace = ptr.To(d.is("share-processes"))
+		spec.ShareProcessNamespace = ptr.To(d.boolFlag("share-processes"))
 	}
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
 		c.Image = cmp.Or(d.images[c.Name], d.images["*"], c.Image)
 	}
-	at := slices.IndexFunc(spec.Containers, func(c corev1.Container) bool { return c.Name == d.text("container") })
+	at := slices.IndexFunc(spec.Containers, func(c corev1.Container) bool { return c.Name == d.stringFlag("container") })
 	switch {
 	case at >= 0:
-	case d.text("image") != "":
-		at, spec.Containers = len(spec.Containers), append(spec.Containers, corev1.Container{Name: d.name()})
+	case d.stringFlag("image") != "":
+		at, spec.Containers = len(spec.Containers), append(spec.Containers, corev1.Container{Name: d.debugContainerName()})
 	case len(d.images) == 0:
 		return nil, "", errors.New("you must specify image when creating new container")
 	default: // with only --set-image, the profile does not apply
@@ -230,10 +230,10 @@ func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, 
 	}
 	if at >= 0 {
 		name = spec.Containers[at].Name
-		d.fill(&spec.Containers[at], false)
-		d.strip(pod, original)
+		d.configureContainer(&spec.Containers[at], false)
+		d.stripCopy(pod, original)
 	}
-	if _, err = d.createObject(api.Pods, pod, dryNone); err == nil && d.is("replace") {
+	if _, err = d.createObject(api.Pods, pod, dryNone); err == nil && d.boolFlag("replace") {
 		_, err = d.do(&api.Request{Verb: api.Delete, Resource: api.Pods, Namespace: pod.Namespace, Name: original.Name,
 			GracePeriodSeconds: ptr.To[int64](0)})
 	}
@@ -242,24 +242,24 @@ func (d *debugging) inCopy(original *corev1.Pod) (pod *corev1.Pod, name string, 
 
 // stripCopy removes the labels, annotations, probes and init containers that the profile and the --keep-* flags do not
 // keep.
-func (d *debugging) strip(pod, original *corev1.Pod) {
+func (d *debugger) stripCopy(pod, original *corev1.Pod) {
 	if d.profile == "legacy" {
 		return
 	}
-	if d.is("keep-labels") {
+	if d.boolFlag("keep-labels") {
 		pod.Labels = original.Labels
 	}
-	if !d.is("keep-annotations") {
+	if !d.boolFlag("keep-annotations") {
 		pod.Annotations = nil
 	}
-	if !d.is("keep-init-containers") {
+	if !d.boolFlag("keep-init-containers") {
 		pod.Spec.InitContainers = nil
 	}
 	for i := range pod.Spec.Containers {
 		c := &pod.Spec.Containers[i]
 		for flag, probe := range map[string]**corev1.Probe{"keep-liveness": &c.LivenessProbe, // any order: each probe is cleared independently
 			"keep-readiness": &c.ReadinessProbe, "keep-startup": &c.StartupProbe} {
-			if !d.is(flag) {
+			if !d.boolFlag(flag) {
 				*probe = nil
 			}
 		}
@@ -269,12 +269,12 @@ func (d *debugging) strip(pod, original *corev1.Pod) {
 
 // createNodeDebugPod creates a pod on a node, with the node's files mounted at /host. It returns the pod and its
 // container's name.
-func (d *debugging) onNode(node *corev1.Node) (*corev1.Pod, string, error) {
-	c := corev1.Container{Name: cmp.Or(d.text("container"), "debugger")}
-	d.fill(&c, true)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "node-debugger-" + node.Name + "-" + d.suffix(),
+func (d *debugger) createNodeDebugPod(node *corev1.Node) (*corev1.Pod, string, error) {
+	c := corev1.Container{Name: cmp.Or(d.stringFlag("container"), "debugger")}
+	d.configureContainer(&c, true)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "node-debugger-" + node.Name + "-" + d.randomSuffix(),
 		Namespace: d.namespace, Labels: map[string]string{"app.kubernetes.io/managed-by": "kubectl-debug"}}}
-	d.tell("Creating debugging pod %s with container %s on node %s.", pod.Name, c.Name, node.Name)
+	d.printUnlessQuiet("Creating debugging pod %s with container %s on node %s.", pod.Name, c.Name, node.Name)
 	shares := d.profile != "baseline" && d.profile != "restricted"
 	pod.Spec = corev1.PodSpec{NodeName: node.Name, RestartPolicy: corev1.RestartPolicyNever, HostNetwork: shares,
 		HostPID: shares, HostIPC: shares, Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}}

@@ -31,29 +31,29 @@ func runDelete(k *kubectl, args []string) error {
 	if d.dry, err = k.dryRun(); err != nil {
 		return err
 	}
-	if d.policy, err = k.propagation(); err != nil {
+	if d.policy, err = k.propagationPolicy(); err != nil {
 		return err
 	}
-	found, err := k.chosen(args, false)
+	found, err := k.selectObjects(args, false)
 	if err != nil && len(found) == 0 {
 		return err
 	}
 	if err := d.validate(); err != nil {
 		return err
 	}
-	var gone []*info
+	var gone []*resourceInfo
 	var problems []error
 	if err != nil {
 		problems = append(problems, err)
 	}
-	d.warnOfScope(found)
-	selected := k.is("all") || k.has("selector") || k.has("field-selector")
+	d.warnIfClusterScoped(found)
+	selected := k.boolFlag("all") || k.hasFlag("selector") || k.hasFlag("field-selector")
 	for _, at := range found {
 		err := d.delete(at)
 		switch {
 		case err == nil:
 			gone = append(gone, at)
-		case !api.IsNotFound(err) || !k.is("ignore-not-found") && !selected:
+		case !api.IsNotFound(err) || !k.boolFlag("ignore-not-found") && !selected:
 			problems = append(problems, err)
 		}
 	}
@@ -65,42 +65,42 @@ func runDelete(k *kubectl, args []string) error {
 	case len(found) == 0:
 		k.Printf("No resources found\n")
 	}
-	if !k.is("wait") || d.dry != dryNone {
+	if !k.boolFlag("wait") || d.dry != dryNone {
 		return nil
 	}
-	return d.await(gone)
+	return d.waitForAll(gone)
 }
 
 // readGrace sets the grace period from --grace-period, --now and --force. Without --force, 0 is raised to 1.
 func (d *deleter) readGrace() error {
 	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	d.grace = int64(grace)
-	if d.is("now") {
+	if d.boolFlag("now") {
 		if d.grace != -1 {
 			return errors.New("--now and --grace-period cannot be specified together")
 		}
 		d.grace = 1
 	}
 	switch {
-	case d.grace == 0 && !d.is("force"):
+	case d.grace == 0 && !d.boolFlag("force"):
 		d.grace = 1
-	case d.grace < 0 && d.is("force"):
+	case d.grace < 0 && d.boolFlag("force"):
 		d.grace = 0
 	}
 	return nil
 }
 
 func (d *deleter) validate() error {
-	switch output := d.text("output"); {
+	switch output := d.stringFlag("output"); {
 	case output != "" && output != "name":
 		return fmt.Errorf("unexpected -o output mode: %v. We only support '-o name'", output)
-	case d.is("all") && d.has("selector"):
+	case d.boolFlag("all") && d.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case d.is("all") && d.has("field-selector"):
+	case d.boolFlag("all") && d.hasFlag("field-selector"):
 		return errors.New("cannot set --all and --field-selector at the same time")
-	case d.grace > 0 && d.is("force"):
+	case d.grace > 0 && d.boolFlag("force"):
 		return errors.New("--force and --grace-period greater than 0 cannot be specified together")
-	case d.is("force"):
+	case d.boolFlag("force"):
 		d.warn("Immediate deletion does not wait for confirmation that the running resource has been terminated. The " +
 			"resource may continue to run on the cluster indefinitely.")
 	}
@@ -108,24 +108,24 @@ func (d *deleter) validate() error {
 }
 
 // warnIfClusterScoped prints a warning if a namespace was given for cluster-scoped objects.
-func (d *deleter) warnOfScope(found []*info) {
-	wide := func(at *info) bool { return !at.resource.Namespaced }
-	if d.flags.Changed("namespace") && !d.is("all-namespaces") && slices.ContainsFunc(found, wide) {
+func (d *deleter) warnIfClusterScoped(found []*resourceInfo) {
+	wide := func(at *resourceInfo) bool { return !at.resource.Namespaced }
+	if d.flags.Changed("namespace") && !d.boolFlag("all-namespaces") && slices.ContainsFunc(found, wide) {
 		d.warn("deleting cluster-scoped resources, not scoped to the provided namespace")
 	}
 }
 
 func (d *deleter) warn(text string) {
 	prefix := "Warning: "
-	if d.minor() < 19 {
+	if d.clientMinor() < 19 {
 		prefix = "warning: "
 	}
 	d.Failf(0, "%s%s", prefix, text)
 }
 
 // propagationPolicy parses --cascade, which was a boolean up to v1.19.
-func (k *kubectl) propagation() (metav1.DeletionPropagation, error) {
-	switch value := k.text("cascade"); value {
+func (k *kubectl) propagationPolicy() (metav1.DeletionPropagation, error) {
+	switch value := k.stringFlag("cascade"); value {
 	case "background", "true":
 		return metav1.DeletePropagationBackground, nil
 	case "foreground":
@@ -138,9 +138,9 @@ func (k *kubectl) propagation() (metav1.DeletionPropagation, error) {
 }
 
 // delete sends the delete request and records the returned object, whose UID is needed for waiting.
-func (d *deleter) delete(at *info) error {
+func (d *deleter) delete(at *resourceInfo) error {
 	if d.dry == dryClient {
-		d.sayDeleted(at)
+		d.printDeleted(at)
 		return nil
 	}
 	r := &api.Request{Verb: api.Delete, Resource: at.resource, Namespace: at.namespace, Name: at.name,
@@ -153,17 +153,17 @@ func (d *deleter) delete(at *info) error {
 	}
 	resp, err := d.do(r)
 	if err != nil {
-		return inFile("deleting", at.file, err)
+		return addSourceToError("deleting", at.file, err)
 	}
 	at.object = resp.Object
 	if d.verb == "delete" || d.verb == "replace" {
-		d.sayDeleted(at)
+		d.printDeleted(at)
 	}
 	return nil
 }
 
-func (d *deleter) sayDeleted(at *info) {
-	if d.text("output") == "name" {
+func (d *deleter) printDeleted(at *resourceInfo) {
+	if d.stringFlag("output") == "name" {
 		d.Printf("%s/%s\n", typeName(at.resource), at.name)
 		return
 	}
@@ -171,18 +171,18 @@ func (d *deleter) sayDeleted(at *info) {
 	if d.grace == 0 {
 		done = "force deleted"
 	}
-	if at.resource.Namespaced && d.own().DeletedFromText {
+	if at.resource.Namespaced && d.clientRelease().DeletePrintsNamespace {
 		done += " from " + at.namespace + " namespace"
 	}
-	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dry.after())
+	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dry.suffix())
 }
 
 // waitForAll waits until each object is gone or has been replaced by another of the same name. All objects share one
 // timeout.
-func (d *deleter) await(gone []*info) error {
+func (d *deleter) waitForAll(gone []*resourceInfo) error {
 	within, _ := d.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if within <= 0 {
-		within = aWeek
+		within = maxWaitTime
 	}
 	deadline := d.proc.Now().Add(within)
 	var problems []error

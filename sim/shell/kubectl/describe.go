@@ -15,10 +15,10 @@ import (
 // Models kubectl describe (pkg/cmd/describe/describe.go, v0.36).
 
 // describeReader implements describe.Reader with sequential API requests, as kubectl sends them.
-type lookup struct{ *kubectl }
+type describeReader struct{ *kubectl }
 
 // Find implements describe.Reader.
-func (l lookup) Find(res *api.Resource, namespace, name string) (api.Object, error) {
+func (l describeReader) Find(res *api.Resource, namespace, name string) (api.Object, error) {
 	resp, err := l.do(&api.Request{Verb: api.Get, Resource: res, Namespace: namespace, Name: name})
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func (l lookup) Find(res *api.Resource, namespace, name string) (api.Object, err
 }
 
 // Search implements describe.Reader.
-func (l lookup) Search(res *api.Resource, namespace string, byLabel labels.Selector,
+func (l describeReader) Search(res *api.Resource, namespace string, byLabel labels.Selector,
 	byField fields.Selector) ([]api.Object, error) {
 	if res == api.Events && namespace == "" {
 		namespace = metav1.NamespaceDefault // events of cluster-scoped objects are stored in the default namespace
@@ -44,7 +44,7 @@ func runDescribe(k *kubectl, args []string) error {
 	if len(args) == 0 && k.flags.Lookup("filename").Value.String() == "[]" {
 		return usagef("You must specify the type of resource to describe. %s\n", suggestResources)
 	}
-	asked, err := k.askedFor(args)
+	asked, err := k.requestedTargets(args)
 	if err != nil && len(asked) == 0 {
 		return err
 	}
@@ -63,12 +63,12 @@ func runDescribe(k *kubectl, args []string) error {
 		}
 		found = append(found, objects...)
 	}
-	events := k.is("show-events") && (k.flags.Changed("show-events") || len(found) < 2 && len(problems) == 0)
+	events := k.boolFlag("show-events") && (k.flags.Changed("show-events") || len(found) < 2 && len(problems) == 0)
 	if err := k.describeAll(found, events); err != nil {
 		problems = append(problems, err)
 	}
 	if len(found) == 0 && len(problems) == 0 {
-		if k.is("all-namespaces") {
+		if k.boolFlag("all-namespaces") {
 			k.Failf(0, "No resources found")
 		} else {
 			k.Failf(0, "No resources found in %s namespace.", k.namespace)
@@ -78,7 +78,7 @@ func runDescribe(k *kubectl, args []string) error {
 }
 
 // describeMatching describes all objects whose names start with the target's name, which was not found itself.
-func (k *kubectl) describeMatching(t target, missing error) error {
+func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 	all, err := k.list(t.resource, nil, nil)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (k *kubectl) describeMatching(t target, missing error) error {
 	for _, obj := range all {
 		if strings.HasPrefix(obj.GetName(), t.name) {
 			matched = true
-			if err := k.describeAll([]api.Object{obj}, k.is("show-events") && k.flags.Changed("show-events")); err != nil {
+			if err := k.describeAll([]api.Object{obj}, k.boolFlag("show-events") && k.flags.Changed("show-events")); err != nil {
 				return err
 			}
 			k.Printf("\n")
@@ -101,8 +101,8 @@ func (k *kubectl) describeMatching(t target, missing error) error {
 
 func (k *kubectl) describeAll(objects []api.Object, events bool) error {
 	for i, obj := range objects {
-		text, err := describe.Object(obj, lookup{k},
-			describe.Options{Now: k.Env.Machine.Clock().Now(), Minor: k.minor(), Events: events})
+		text, err := describe.Object(obj, describeReader{k},
+			describe.Options{Now: k.Env.Machine.Clock().Now(), Minor: k.clientMinor(), Events: events})
 		if err != nil {
 			return err
 		}

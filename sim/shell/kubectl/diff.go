@@ -29,13 +29,13 @@ func showDiff(k *kubectl, args []string) error {
 	if len(args) > 0 {
 		return helpf("diff", "Unexpected args: %v", args)
 	}
-	if !k.has("filename") && !k.has("kustomize") {
+	if !k.hasFlag("filename") && !k.hasFlag("kustomize") {
 		return errors.New("must specify one of -f and -k")
 	}
-	if k.is("prune") {
+	if k.boolFlag("prune") {
 		return errors.New("kubectl diff --prune is not modelled by ksim")
 	}
-	if k.is("force-conflicts") && !k.is("server-side") {
+	if k.boolFlag("force-conflicts") && !k.boolFlag("server-side") {
 		return errors.New("--force-conflicts only works with --server-side")
 	}
 	list, problems := k.documents()
@@ -45,11 +45,11 @@ func showDiff(k *kubectl, args []string) error {
 	live, merged := map[string]string{}, map[string]string{}
 	for i := range list {
 		d := &list[i]
-		k.place(d)
+		k.defaultNamespace(d)
 		if d.err != nil {
 			return d.err
 		}
-		before, after, err := k.wouldBe(d)
+		before, after, err := k.dryRunApply(d)
 		if err != nil {
 			return err
 		}
@@ -58,25 +58,25 @@ func showDiff(k *kubectl, args []string) error {
 		if group := d.mapping.GVK.Group; group != "" {
 			name = group + "." + name
 		}
-		live[name], merged[name] = k.shownFor(before, after)
+		live[name], merged[name] = k.renderForDiff(before, after)
 	}
 	return k.printDiff(live, merged)
 }
 
 // dryRunApply returns an object before and after a dry-run apply. before is nil if the object does not exist.
-func (k *kubectl) wouldBe(d *document) (before, after api.Object, err error) {
-	if err := d.forget(); err != nil {
+func (k *kubectl) dryRunApply(d *document) (before, after api.Object, err error) {
+	if err := d.prepareWithoutAnnotation(); err != nil {
 		return nil, nil, err
 	}
 	a := &applier{kubectl: k, dry: dryServer}
-	at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
-	if err := k.read(at); api.IsNotFound(err) {
+	at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
+	if err := k.loadObject(at); api.IsNotFound(err) {
 		after, err = k.createObject(at.resource, d.object, dryServer)
 		return nil, after, err
 	} else if err != nil {
 		return nil, nil, err
 	}
-	if k.is("server-side") {
+	if k.boolFlag("server-side") {
 		after, err = a.sendApply(d, d.raw, a.serverSideManager())
 	} else {
 		after, _, err = a.patchOnce(at, d)
@@ -85,14 +85,14 @@ func (k *kubectl) wouldBe(d *document) (before, after api.Object, err error) {
 }
 
 // renderForDiff returns both versions of an object as YAML, with the values of Secrets masked.
-func (k *kubectl) shownFor(before, after api.Object) (was, is string) {
-	now := k.content(after).Object
+func (k *kubectl) renderForDiff(before, after api.Object) (was, is string) {
+	now := k.toUnstructured(after).Object
 	var old map[string]any
 	if before != nil {
-		old = k.content(before).Object
+		old = k.toUnstructured(before).Object
 	}
-	if api.ResourceOf(after) == api.Secrets && !k.is("show-secrets") {
-		mask(old, now)
+	if api.ResourceOf(after) == api.Secrets && !k.boolFlag("show-secrets") {
+		maskSecretData(old, now)
 	}
 	if old != nil {
 		was = asYAML(old)
@@ -111,7 +111,7 @@ func asYAML(content map[string]any) string {
 	return string(text)
 }
 
-func mask(old, now map[string]any) {
+func maskSecretData(old, now map[string]any) {
 	was, _ := old["data"].(map[string]any)
 	is, _ := now["data"].(map[string]any)
 	for key, value := range is { // any order: each key is masked independently

@@ -18,7 +18,7 @@ import (
 const (
 	discoveryTries = 5
 	// Discovery failures are logged since v1.26, and as "Unhandled Error" since v1.31.
-	discoveryLogged, discoveryUnhandled = 26, 31
+	discoveryLoggedSince, discoveryUnhandledSince = 26, 31
 )
 
 // cacheFile returns the path of the discovery cache file for the current server.
@@ -27,7 +27,7 @@ func (k *kubectl) cacheFile() string {
 	if u, err := url.Parse(k.server); err == nil {
 		host = u.Host
 	}
-	dir := k.text("cache-dir")
+	dir := k.stringFlag("cache-dir")
 	if dir == "" {
 		dir = program.Home + "/.kube/cache"
 	}
@@ -36,20 +36,20 @@ func (k *kubectl) cacheFile() string {
 
 // recordDiscovery simulates discovery after the first request: it writes the cache, or logs the failures if the server
 // refused the connection. Only commands that look up resource types use discovery.
-func (k *kubectl) discovered(err error) {
-	if k.told || !k.mapped {
+func (k *kubectl) recordDiscovery(err error) {
+	if k.discoveryDone || !k.usesDiscovery {
 		return
 	}
-	k.told = true
+	k.discoveryDone = true
 	disk, file := k.Env.Machine.Disk(), k.cacheFile()
 	switch known := disk.Exists(file); {
 	case known:
 	case err == nil:
-		k.keep(k.release())
-	case errors.Is(err, hardware.ErrRefused) && k.minor() >= discoveryLogged:
+		k.writeDiscoveryCache(k.serverRelease())
+	case errors.Is(err, hardware.ErrRefused) && k.clientMinor() >= discoveryLoggedSince:
 		_, why, _ := strings.Cut(err.Error(), "\": ")
 		message := "couldn't get current server API group list: Get \"" + k.server + "/api?timeout=32s\": " + why
-		if k.minor() >= discoveryUnhandled {
+		if k.clientMinor() >= discoveryUnhandledSince {
 			message = "\"Unhandled Error\" err=\"" + strings.ReplaceAll(message, "\"", "\\\"") + "\""
 		}
 		for range discoveryTries {
@@ -67,13 +67,13 @@ type groupList struct {
 }
 
 // writeDiscoveryCache stores the server's release in the discovery cache. Write errors are ignored.
-func (k *kubectl) keep(release *api.Release) {
+func (k *kubectl) writeDiscoveryCache(release *api.Release) {
 	list := groupList{Kind: "APIGroupList", APIVersion: "v1", Release: release.Version(), Groups: []string{}}
-	_ = k.Env.Machine.Disk().WriteFile(k.cacheFile(), append(encode(list), '\n'))
+	_ = k.Env.Machine.Disk().WriteFile(k.cacheFile(), append(mustMarshal(list), '\n'))
 }
 
 // cachedRelease returns the server release in the discovery cache, or nil if there is no cache.
-func (k *kubectl) remembered() *api.Release {
+func (k *kubectl) cachedRelease() *api.Release {
 	text, err := k.Env.Machine.Disk().ReadFile(k.cacheFile())
 	var list groupList
 	if err != nil || json.Unmarshal(text, &list) != nil {
@@ -88,9 +88,9 @@ func (k *kubectl) remembered() *api.Release {
 
 // setServerRelease records the release of the responding server, and updates the cache if the minor version has
 // changed.
-func (k *kubectl) remember(release *api.Release) {
-	if before := k.remembered(); before != nil && before.Minor != release.Minor {
-		k.keep(release)
+func (k *kubectl) setServerRelease(release *api.Release) {
+	if before := k.cachedRelease(); before != nil && before.Minor != release.Minor {
+		k.writeDiscoveryCache(release)
 	}
-	k.served = release
+	k.knownServerRelease = release
 }

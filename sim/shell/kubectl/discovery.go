@@ -19,7 +19,7 @@ import (
 // Models kubectl api-resources and api-versions (pkg/cmd/apiresources, v0.36). Leaves out: JSON and YAML output.
 
 // servedResource is a resource as reported by API discovery.
-type served struct {
+type servedResource struct {
 	metav1.APIResource
 	gv schema.GroupVersion
 }
@@ -29,7 +29,7 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return nil, err
 	}
-	preferred, err := k.custom()
+	preferred, err := k.customResources()
 	if err != nil {
 		return nil, err
 	}
@@ -41,13 +41,13 @@ func (k *kubectl) catalog() (*discovery.Catalog, error) {
 			}
 		}
 	}
-	builtin := discovery.Builtin(k.release())
-	services, err := k.remote(builtin.With(custom, nil))
-	return builtin.With(custom, services), err
+	builtin := discovery.Builtin(k.serverRelease())
+	services, err := k.aggregatedServices(builtin.WithExtensions(custom, nil))
+	return builtin.WithExtensions(custom, services), err
 }
 
 // aggregatedServices returns the versions that the server lists but known lacks, which are those served by APIServices.
-func (k *kubectl) remote(known *discovery.Catalog) (services []discovery.Service, err error) {
+func (k *kubectl) aggregatedServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Path: "/apis"})
 	if err != nil {
 		return nil, err
@@ -63,18 +63,18 @@ func (k *kubectl) remote(known *discovery.Catalog) (services []discovery.Service
 			if resp, err = k.do(&api.Request{Verb: api.Get, Path: discovery.Path(gv)}); err != nil {
 				return nil, err
 			}
-			services = append(services, discovery.Service{GroupVersion: gv, Priority: -i, Available: resp.Status == 200})
+			services = append(services, discovery.APIService{GroupVersion: gv, Priority: -i, Available: resp.Status == 200})
 		}
 	}
 	return services, nil
 }
 
 // incompleteDiscoveryError returns kubectl's error for unavailable APIServices, or nil if all are available.
-func (k *kubectl) incomplete(c *discovery.Catalog) error {
+func (k *kubectl) incompleteDiscoveryError(c *discovery.Catalog) error {
 	const aggregatedFrom = 27
 	var reasons []string
 	for _, v := range c.Versions {
-		if v.Stale && k.release().Minor >= aggregatedFrom {
+		if v.Stale && k.serverRelease().Minor >= aggregatedFrom {
 			reasons = append(reasons, v.String()+": stale GroupVersion discovery: "+v.String())
 		} else if v.Stale {
 			reasons = append(reasons, v.String()+": the server is currently unable to handle the request")
@@ -88,20 +88,22 @@ func (k *kubectl) incomplete(c *discovery.Catalog) error {
 }
 
 // preferredResources returns each resource in its preferred version, sorted by group and name.
-func preferredResources(c *discovery.Catalog) []served {
-	var all []served
+func preferredResources(c *discovery.Catalog) []servedResource {
+	var all []servedResource
 	for _, v := range c.Versions {
 		for _, r := range v.Resources {
-			all = append(all, served{r.APIResource, v.GroupVersion})
+			all = append(all, servedResource{r.APIResource, v.GroupVersion})
 		}
 	}
-	order := func(a, b served) int { return cmp.Or(cmp.Compare(a.gv.Group, b.gv.Group), cmp.Compare(a.Name, b.Name)) }
+	order := func(a, b servedResource) int {
+		return cmp.Or(cmp.Compare(a.gv.Group, b.gv.Group), cmp.Compare(a.Name, b.Name))
+	}
 	slices.SortStableFunc(all, order)
-	return slices.CompactFunc(all, func(a, b served) bool { return order(a, b) == 0 })
+	return slices.CompactFunc(all, func(a, b servedResource) bool { return order(a, b) == 0 })
 }
 
 func runAPIResources(k *kubectl, args []string) error {
-	format, sortBy := k.text("output"), k.text("sort-by")
+	format, sortBy := k.stringFlag("output"), k.stringFlag("sort-by")
 	switch {
 	case len(args) > 0:
 		return helpf("api-resources", "unexpected arguments: %v", args)
@@ -114,16 +116,16 @@ func runAPIResources(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	all := slices.DeleteFunc(preferredResources(c), func(s served) bool { return !k.wantsResource(&s) })
+	all := slices.DeleteFunc(preferredResources(c), func(s servedResource) bool { return !k.wantsResource(&s) })
 	switch sortBy {
 	case "name":
-		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortStableFunc(all, func(a, b servedResource) int { return strings.Compare(a.Name, b.Name) })
 	case "kind":
-		slices.SortStableFunc(all, func(a, b served) int { return strings.Compare(a.Kind, b.Kind) })
+		slices.SortStableFunc(all, func(a, b servedResource) int { return strings.Compare(a.Kind, b.Kind) })
 	}
-	w := output.Tabs(k.Stdout)
+	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
-	if format != "name" && !k.is("no-headers") {
+	if format != "name" && !k.boolFlag("no-headers") {
 		wideColumns := ""
 		if format == "wide" {
 			wideColumns = "\tVERBS\tCATEGORIES"
@@ -133,21 +135,21 @@ func runAPIResources(k *kubectl, args []string) error {
 	for i := range all {
 		printResource(w, &all[i], format)
 	}
-	return k.incomplete(c)
+	return k.incompleteDiscoveryError(c)
 }
 
-func (k *kubectl) wantsResource(s *served) bool {
+func (k *kubectl) wantsResource(s *servedResource) bool {
 	verbs, _ := k.flags.GetStringSlice("verbs")           // cannot fail: the command defines this flag
 	categories, _ := k.flags.GetStringSlice("categories") // cannot fail: the command defines this flag
 	lacks := func(wanted, have []string) bool {
 		return slices.ContainsFunc(wanted, func(w string) bool { return !slices.Contains(have, w) })
 	}
-	return (!k.flags.Changed("api-group") || s.gv.Group == k.text("api-group")) &&
-		(!k.flags.Changed("namespaced") || s.Namespaced == k.is("namespaced")) &&
+	return (!k.flags.Changed("api-group") || s.gv.Group == k.stringFlag("api-group")) &&
+		(!k.flags.Changed("namespaced") || s.Namespaced == k.boolFlag("namespaced")) &&
 		!lacks(verbs, s.Verbs) && !lacks(categories, s.Categories)
 }
 
-func printResource(w io.Writer, s *served, format string) {
+func printResource(w io.Writer, s *servedResource, format string) {
 	if format == "name" {
 		fmt.Fprintln(w, strings.TrimSuffix(s.Name+"."+s.gv.Group, "."))
 		return

@@ -24,28 +24,28 @@ import (
 type drainer struct {
 	*kubectl
 	*api.Release
-	dry             dryRun
-	deleteLocalData bool
-	podSelector     labels.Selector
-	grace           *int64        // the grace period in seconds; nil means each pod's default
-	timeout         time.Duration // the value of --timeout; 0 means none
-	skipAfter       time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
-	saidOfPods      *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
-	missingFlags    []string      // the flags whose absence made drain refuse a pod
+	dry              dryRun
+	deleteLocalData  bool
+	podSelector      labels.Selector
+	grace            *int64        // the grace period in seconds; nil means each pod's default
+	timeout          time.Duration // the value of --timeout; 0 means none
+	skipAfter        time.Duration // the value of --skip-wait-for-delete-timeout; 0 means never skip
+	lastPodOperation *string       // "evicted" or "deleted", whichever was last printed for a pod; initially ""
+	missingFlags     []string      // the flags whose absence made drain refuse a pod
 }
 
 func runDrain(k *kubectl, args []string) error {
-	d := &drainer{kubectl: k, Release: k.own(), podSelector: labels.Everything(),
-		saidOfPods: new(string)}
+	d := &drainer{kubectl: k, Release: k.clientRelease(), podSelector: labels.Everything(),
+		lastPodOperation: new(string)}
 	d.readFlags()
 	var err error
 	if d.dry, err = k.cordonOptions("drain", args); err != nil {
 		return err
 	}
-	if d.podSelector, err = labels.Parse(k.text("pod-selector")); err != nil {
+	if d.podSelector, err = labels.Parse(k.stringFlag("pod-selector")); err != nil {
 		return errors.New("--pod-selector=<pod_selector> must be a valid label selector")
 	}
-	nodes, err := k.nodes(args)
+	nodes, err := k.selectNodes(args)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (d *drainer) flagAdvice() program.Advice {
 
 // readFlags reads the flags that control how pods are removed.
 func (d *drainer) readFlags() {
-	d.deleteLocalData = d.is("delete-emptydir-data") || d.is("delete-local-data")
+	d.deleteLocalData = d.boolFlag("delete-emptydir-data") || d.boolFlag("delete-local-data")
 	grace, _ := d.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	if grace >= 0 && !d.proc.Kernel().Broken("grace period of a drain") {
 		seconds := int64(grace)
@@ -96,17 +96,17 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 	var failed []string
 	var fatal []error
 	for i, node := range nodes {
-		err := d.empty(node.Name)
+		err := d.drainNode(node.Name)
 		if err == nil {
 			done := "drained"
-			if d.Minor <= 22 && *d.saidOfPods != "" { // up to v1.22, kubectl reuses the pod printer and so repeats its last operation
-				done = *d.saidOfPods
+			if d.Minor <= 22 && *d.lastPodOperation != "" { // up to v1.22, kubectl reuses the pod printer and so repeats its last operation
+				done = *d.lastPodOperation
 			}
-			d.Printf("node/%s %s%s\n", node.Name, done, d.dry.after())
+			d.Printf("node/%s %s%s\n", node.Name, done, d.dry.suffix())
 			continue
 		}
-		if !d.DrainGoesOn {
-			if d.is("ignore-errors") && len(nodes) > 1 {
+		if !d.DrainContinuesOnError {
+			if d.boolFlag("ignore-errors") && len(nodes) > 1 {
 				d.Failf(1, "error: unable to drain node %q due to error:%v, continuing command...", node.Name, err)
 				continue
 			}
@@ -119,7 +119,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		d.Failf(1, "error: unable to drain node %q due to error:%s%v, continuing command...", node.Name, space, err)
 		failed, fatal = append(failed, node.Name), append(fatal, err)
 	}
-	d.pendingNodes(failed)
+	d.printPendingNodes(failed)
 	return utilerrors.NewAggregate(fatal)
 }
 
@@ -135,22 +135,22 @@ func (d *drainer) abort(left []*corev1.Node, err error) error {
 	for _, node := range left {
 		names = append(names, node.Name)
 	}
-	d.pendingNodes(names)
+	d.printPendingNodes(names)
 	return err
 }
 
-func (d *drainer) pendingNodes(names []string) {
+func (d *drainer) printPendingNodes(names []string) {
 	if len(names) > 0 {
 		d.Failf(1, "There are pending nodes to be drained:\n %s", strings.Join(names, "\n "))
 	}
 }
 
 // drainNode removes the pods of a node. If any pod is refused, it removes none (deleteOrEvictPodsSimple).
-func (d *drainer) empty(node string) error {
+func (d *drainer) drainNode(node string) error {
 	if d.dry == dryClient && d.Minor < firstDryRunStrategy {
 		return nil
 	}
-	found, err := d.podsOf(node)
+	found, err := d.classifyPods(node)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (d *drainer) empty(node string) error {
 		}
 		d.Failf(0, "%s: %s", prefix, warnings)
 	}
-	pods := found.leaving()
+	pods := found.podsToRemove()
 	if d.dry == dryClient {
 		for _, pod := range pods {
 			d.Printf("evicting pod %s/%s (dry run)\n", pod.Namespace, pod.Name)
@@ -171,21 +171,21 @@ func (d *drainer) empty(node string) error {
 	if len(pods) == 0 {
 		return nil
 	}
-	if d.is("disable-eviction") {
+	if d.boolFlag("disable-eviction") {
 		err = d.deletePods(pods)
 	} else {
 		err = d.evictPods(pods)
 	}
 	if err != nil {
-		d.pendingPods(node, err)
+		d.printPendingPods(node, err)
 	}
 	return err
 }
 
 // printPendingPods lists the pods that remain on a node after an error.
-func (d *drainer) pendingPods(node string, err error) {
-	found, problem := d.podsOf(node)
-	if pods := found.leaving(); len(pods) > 0 {
+func (d *drainer) printPendingPods(node string, err error) {
+	found, problem := d.classifyPods(node)
+	if pods := found.podsToRemove(); len(pods) > 0 {
 		d.Failf(1, "There are pending pods in node %q when an error occurred: %v", node, err)
 		for _, pod := range pods {
 			d.Failf(1, "pod/%s", pod.Name)
@@ -197,15 +197,15 @@ func (d *drainer) pendingPods(node string, err error) {
 }
 
 // classifyPods lists the pods of a node with the filters' verdict on each. It returns an error if any pod is refused.
-func (d *drainer) podsOf(node string) (judgements, error) {
+func (d *drainer) classifyPods(node string) (podVerdicts, error) {
 	resp, err := d.do(&api.Request{Verb: api.List, Resource: api.Pods, LabelSelector: d.podSelector,
 		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node)})
 	if err != nil {
 		return nil, err
 	}
-	var found judgements
+	var found podVerdicts
 	for _, item := range resp.Items {
-		found = append(found, d.judge(item.(*corev1.Pod)))
+		found = append(found, d.applyFilters(item.(*corev1.Pod)))
 	}
 	refusals := found.refusals()
 	if len(refusals) > 0 && d.Minor < 14 {

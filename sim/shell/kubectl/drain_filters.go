@@ -13,33 +13,33 @@ import (
 // Models which pods kubectl drain removes (pkg/drain/filters.go, v0.36, with the messages of releases since v1.11).
 
 // podVerdict is the drain filters' decision about one pod.
-type judgement struct {
+type podVerdict struct {
 	pod      *corev1.Pod
 	name     string // the pod's name as shown in messages
-	leaves   bool
+	remove   bool
 	refusal  string // if not empty, the reason that blocks draining the whole node
 	warnings []string
 }
 
-func (j *judgement) refuse(why string) { j.leaves, j.refusal = false, why }
+func (j *podVerdict) refuse(why string) { j.remove, j.refusal = false, why }
 
-func (j *judgement) warn(text string) { j.warnings = append(j.warnings, text) }
+func (j *podVerdict) warn(text string) { j.warnings = append(j.warnings, text) }
 
-type judgements []judgement
+type podVerdicts []podVerdict
 
 // podsToRemove returns the pods that are to be evicted or deleted.
-func (list judgements) leaving() []*corev1.Pod {
+func (list podVerdicts) podsToRemove() []*corev1.Pod {
 	var pods []*corev1.Pod
 	for _, j := range list {
-		if j.leaves {
+		if j.remove {
 			pods = append(pods, j.pod)
 		}
 	}
 	return pods
 }
 
-func (list judgements) refusals() []string {
-	return list.gather(func(j *judgement) []string {
+func (list podVerdicts) refusals() []string {
+	return list.groupByMessage(func(j *podVerdict) []string {
 		if j.refusal == "" {
 			return nil
 		}
@@ -47,17 +47,17 @@ func (list judgements) refusals() []string {
 	})
 }
 
-func (list judgements) warnings() []string {
-	return list.gather(func(j *judgement) []string { return j.warnings })
+func (list podVerdicts) warnings() []string {
+	return list.groupByMessage(func(j *podVerdict) []string { return j.warnings })
 }
 
 // groupByMessage groups pods by message, formatted as "TEXT: POD, POD". The real kubectl prints the messages in random
 // map order.
-func (list judgements) gather(said func(*judgement) []string) []string {
+func (list podVerdicts) groupByMessage(messagesOf func(*podVerdict) []string) []string {
 	var texts []string
 	pods := map[string][]string{}
 	for i := range list {
-		for _, text := range said(&list[i]) {
+		for _, text := range messagesOf(&list[i]) {
 			if !slices.Contains(texts, text) {
 				texts = append(texts, text)
 			}
@@ -72,36 +72,36 @@ func (list judgements) gather(said func(*judgement) []string) []string {
 
 // applyFilters runs the drain filters in order until one keeps the pod. Since v1.14, only the last filter's warning is
 // retained.
-func (d *drainer) judge(pod *corev1.Pod) judgement {
-	j := judgement{pod: pod, name: pod.Namespace + "/" + pod.Name, leaves: true}
+func (d *drainer) applyFilters(pod *corev1.Pod) podVerdict {
+	j := podVerdict{pod: pod, name: pod.Namespace + "/" + pod.Name, remove: true}
 	if d.Minor < 14 {
 		j.name = pod.Name
 	}
-	filters := [...]func(*corev1.Pod, *judgement){d.longDeleted, d.ofDaemonSet, mirror, d.withLocalStorage, d.unmanaged}
+	filters := [...]func(*corev1.Pod, *podVerdict){d.skipDeletedFilter, d.daemonSetFilter, mirrorPodFilter, d.localStorageFilter, d.unreplicatedFilter}
 	for _, filter := range filters {
 		if d.Minor >= 14 {
 			j.warnings = nil
 		}
 		filter(pod, &j)
-		if !j.leaves {
+		if !j.remove {
 			break
 		}
 	}
 	if j.refusal != "" {
 		// kubectl names only one missing flag per pod, but the advice needs all of them.
-		d.unmanaged(pod, &judgement{})
+		d.unreplicatedFilter(pod, &podVerdict{})
 	}
 	return j
 }
 
-func (d *drainer) longDeleted(pod *corev1.Pod, j *judgement) {
-	if d.skips(pod) {
-		j.leaves = false
+func (d *drainer) skipDeletedFilter(pod *corev1.Pod, j *podVerdict) {
+	if d.shouldSkip(pod) {
+		j.remove = false
 	}
 }
 
 // shouldSkip reports whether a pod has been terminating for longer than --skip-wait-for-delete-timeout.
-func (d *drainer) skips(pod *corev1.Pod) bool {
+func (d *drainer) shouldSkip(pod *corev1.Pod) bool {
 	if d.skipAfter == 0 || pod.DeletionTimestamp == nil {
 		return false
 	}
@@ -109,52 +109,52 @@ func (d *drainer) skips(pod *corev1.Pod) bool {
 	return since.Truncate(1e9) > d.skipAfter // kubectl compares whole seconds
 }
 
-func (d *drainer) ofDaemonSet(pod *corev1.Pod, j *judgement) {
+func (d *drainer) daemonSetFilter(pod *corev1.Pod, j *podVerdict) {
 	owner := metav1.GetControllerOf(pod)
-	if owner == nil || owner.Kind != "DaemonSet" || d.Minor >= 24 && owner.APIVersion != "apps/v1" || finished(pod) {
+	if owner == nil || owner.Kind != "DaemonSet" || d.Minor >= 24 && owner.APIVersion != "apps/v1" || isPodFinished(pod) {
 		return
 	}
 	_, err := d.do(&api.Request{Verb: api.Get, Resource: api.DaemonSets, Namespace: pod.Namespace, Name: owner.Name})
 	switch {
-	case api.IsNotFound(err) && d.is("force"):
+	case api.IsNotFound(err) && d.boolFlag("force"):
 		j.warn(err.Error())
 	case err != nil:
 		j.refuse(err.Error())
-	case !d.is("ignore-daemonsets"):
-		d.refuseWithout("--ignore-daemonsets", j, d.old("DaemonSet-managed Pods"), "ignore")
+	case !d.boolFlag("ignore-daemonsets"):
+		d.refuseWithout("--ignore-daemonsets", j, d.adaptCapitalization("DaemonSet-managed Pods"), "ignore")
 	default:
-		j.leaves = false
-		j.warn(d.old("ignoring DaemonSet-managed Pods"))
+		j.remove = false
+		j.warn(d.adaptCapitalization("ignoring DaemonSet-managed Pods"))
 	}
 }
 
-func mirror(pod *corev1.Pod, j *judgement) {
+func mirrorPodFilter(pod *corev1.Pod, j *podVerdict) {
 	if _, found := pod.Annotations[corev1.MirrorPodAnnotationKey]; found {
-		j.leaves = false
+		j.remove = false
 	}
 }
 
-func (d *drainer) withLocalStorage(pod *corev1.Pod, j *judgement) {
+func (d *drainer) localStorageFilter(pod *corev1.Pod, j *podVerdict) {
 	local := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
 	switch {
-	case !local || finished(pod):
+	case !local || isPodFinished(pod):
 	case d.deleteLocalData:
-		j.warn(d.old("deleting Pods with local storage"))
+		j.warn(d.adaptCapitalization("deleting Pods with local storage"))
 	case d.DeleteEmptyDirData:
 		d.refuseWithout("--delete-emptydir-data", j, "Pods with local storage", "override")
 	default:
-		d.refuseWithout("--delete-local-data", j, d.old("Pods with local storage"), "override")
+		d.refuseWithout("--delete-local-data", j, d.adaptCapitalization("Pods with local storage"), "override")
 	}
 }
 
-func (d *drainer) unmanaged(pod *corev1.Pod, j *judgement) {
-	if metav1.GetControllerOf(pod) != nil || finished(pod) || d.proc.Kernel().Broken("drain refusal") {
+func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podVerdict) {
+	if metav1.GetControllerOf(pod) != nil || isPodFinished(pod) || d.proc.Kernel().Broken("drain refusal") {
 		return
 	}
-	if d.is("force") {
+	if d.boolFlag("force") {
 		text := "deleting Pods that declare no controller"
 		if d.Minor < 24 {
-			text = d.old("deleting Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
+			text = d.adaptCapitalization("deleting Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 		}
 		j.warn(text)
 		return
@@ -168,13 +168,13 @@ func (d *drainer) unmanaged(pod *corev1.Pod, j *judgement) {
 	case d.Minor >= 24:
 		text = "Pods declare no controller"
 	default:
-		text = d.old("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
+		text = d.adaptCapitalization("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 	}
 	d.refuseWithout("--force", j, text, "override")
 }
 
 // refuseWithout refuses a pod because a flag is missing, and records the flag for the advice.
-func (d *drainer) refuseWithout(flag string, j *judgement, pods, verb string) {
+func (d *drainer) refuseWithout(flag string, j *podVerdict, pods, verb string) {
 	j.refuse(pods + " (use " + flag + " to " + verb + ")")
 	if !slices.Contains(d.missingFlags, flag) {
 		d.missingFlags = append(d.missingFlags, flag)
@@ -183,7 +183,7 @@ func (d *drainer) refuseWithout(flag string, j *judgement, pods, verb string) {
 
 // adaptCapitalization rewrites a message with the capitalization that kubectl used up to v1.13, if this release is that
 // old.
-func (d *drainer) old(text string) string {
+func (d *drainer) adaptCapitalization(text string) string {
 	if d.Minor >= 14 {
 		return text
 	}
@@ -195,6 +195,6 @@ func (d *drainer) old(text string) string {
 }
 
 // isPodFinished reports whether a pod has succeeded or failed. Such a pod can always be removed.
-func finished(pod *corev1.Pod) bool {
+func isPodFinished(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }

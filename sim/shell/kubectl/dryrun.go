@@ -25,9 +25,9 @@ const firstDryRunStrategy = 18
 
 // dryRun parses the --dry-run flag.
 func (k *kubectl) dryRun() (dryRun, error) {
-	value := k.text("dry-run")
+	value := k.stringFlag("dry-run")
 	yes, err := strconv.ParseBool(value)
-	old := k.minor() < firstDryRunStrategy
+	old := k.clientMinor() < firstDryRunStrategy
 	switch {
 	case value == "none" && !k.flags.Changed("dry-run"), err == nil && !yes && old:
 		return dryNone, nil
@@ -62,7 +62,7 @@ func (k *kubectl) warnLog(line int, message string) {
 }
 
 // suffix returns the text that is appended to result messages in this dry-run mode.
-func (d dryRun) after() string {
+func (d dryRun) suffix() string {
 	switch d {
 	case dryClient:
 		return " (dry run)"

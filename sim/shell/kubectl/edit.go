@@ -25,7 +25,7 @@ func runEdit(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	if k.has("output") {
+	if k.hasFlag("output") {
 		return errors.New("kubectl edit -o is not modelled by ksim")
 	}
 	objects := make([]api.Object, len(found))
@@ -34,7 +34,7 @@ func runEdit(k *kubectl, args []string) error {
 		at.object.SetManagedFields(nil)
 		objects[i] = at.object
 	}
-	shown := k.listed(objects, len(found) == 1).(interface{ UnstructuredContent() map[string]any }).UnstructuredContent()
+	shown := k.objectOrList(objects, len(found) == 1).(interface{ UnstructuredContent() map[string]any }).UnstructuredContent()
 	return k.editObjects(editHeader, shown, func(text string) error { return k.saveEdited(found, text) })
 }
 
@@ -96,14 +96,14 @@ func (k *kubectl) launchEditor(file string) error {
 }
 
 // saveEdited patches every object that was changed.
-func (k *kubectl) saveEdited(found []*info, text string) error {
+func (k *kubectl) saveEdited(found []*resourceInfo, text string) error {
 	documents, err := k.readDocument("edited-file", text)
 	if err != nil {
 		return err
 	}
 	for i := range documents {
 		d := &documents[i]
-		var at *info
+		var at *resourceInfo
 		for _, candidate := range found {
 			if candidate.name == d.object.GetName() && candidate.resource == d.mapping.Resource {
 				at = candidate
@@ -116,8 +116,8 @@ func (k *kubectl) saveEdited(found []*info, text string) error {
 			return errors.New("At least one of apiVersion, kind and name was changed")
 		}
 		k.recordIn(d)
-		current := encode(k.content(at.object).Object)
-		patch, kind, err := threeWayPatch(at.resource, current, encode(d.raw), current)
+		current := mustMarshal(k.toUnstructured(at.object).Object)
+		patch, kind, err := threeWayPatch(at.resource, current, mustMarshal(d.raw), current)
 		if err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (k *kubectl) saveEdited(found []*info, text string) error {
 		if err != nil {
 			return err
 		}
-		if err := k.say(sent, "edited", dryNone); err != nil {
+		if err := k.printResult(sent, "edited", dryNone); err != nil {
 			return err
 		}
 	}

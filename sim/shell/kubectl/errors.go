@@ -37,16 +37,16 @@ func helpf(command, format string, args ...any) error {
 }
 
 // connectionError is the error of a request that got no response, like url.Error.
-type unreached struct {
+type connectionError struct {
 	server string
 	err    error
 }
 
-func (e *unreached) Error() string { return e.err.Error() }
-func (e *unreached) Unwrap() error { return e.err }
+func (e *connectionError) Error() string { return e.err.Error() }
+func (e *connectionError) Unwrap() error { return e.err }
 
 // reportError prints a fatal error as kubectl does and returns the exit status (checkErr).
-func (k *kubectl) report(err error) int {
+func (k *kubectl) reportError(err error) int {
 	var exit *exitError
 	switch {
 	case err == errSilent:
@@ -71,7 +71,7 @@ func finalMessage(err error) string {
 		return invalidMessage(&status.ErrStatus)
 	}
 	if several {
-		return eachMessage(aggregate.Errors())
+		return multipleErrorsMessage(aggregate.Errors())
 	}
 	if text, known := standardMessage(err); known {
 		return text
@@ -83,7 +83,7 @@ func finalMessage(err error) string {
 }
 
 // multipleErrorsMessage formats each error on its own line (MultipleErrors).
-func eachMessage(list []error) string {
+func multipleErrorsMessage(list []error) string {
 	var lines []string
 	for _, err := range list {
 		lines = append(lines, messageOf(err))
@@ -112,7 +112,7 @@ func standardMessage(err error) (text string, known bool) {
 		default:
 			return fmt.Sprintf("Error from server (%s): %v", reason, err), true
 		}
-	case *unreached:
+	case *connectionError:
 		if errors.Is(err, hardware.ErrRefused) {
 			host := err.server
 			if u, parseErr := url.Parse(host); parseErr == nil {

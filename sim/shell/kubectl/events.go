@@ -30,17 +30,17 @@ func runEvents(k *kubectl, _ []string) error {
 	wanted := func(e *corev1.Event) bool {
 		return len(types) == 0 || slices.ContainsFunc(types, func(t string) bool { return strings.EqualFold(t, e.Type) })
 	}
-	about, err := k.eventsFor(k.text("for"))
+	about, err := k.eventsFor(k.stringFlag("for"))
 	if err != nil {
 		return err
 	}
 	r := &api.Request{Verb: api.List, Resource: api.Events, Namespace: k.scopeOf(api.Events), FieldSelector: about}
-	if k.is("watch") {
+	if k.boolFlag("watch") {
 		return k.watchEvents(r, wanted)
 	}
 	resp, err := k.do(r)
 	if err != nil {
-		return k.enhance(err, api.Events)
+		return k.enhanceListError(err, api.Events)
 	}
 	var found []api.Object
 	for _, obj := range resp.Items {
@@ -49,7 +49,7 @@ func runEvents(k *kubectl, _ []string) error {
 		}
 	}
 	if len(found) == 0 {
-		if k.is("all-namespaces") {
+		if k.boolFlag("all-namespaces") {
 			k.Failf(0, "No events found.")
 		} else {
 			k.Failf(0, "No events found in %s namespace.", k.namespace)
@@ -57,18 +57,18 @@ func runEvents(k *kubectl, _ []string) error {
 		return nil
 	}
 	slices.SortStableFunc(found, func(a, b api.Object) int { return LastSeen(a).Compare(LastSeen(b)) })
-	if k.text("output") != "" {
+	if k.stringFlag("output") != "" {
 		printer, err := k.format().Printer()
 		if err != nil {
 			return err
 		}
-		return printer.PrintObj(k.listed(found, false), k.Stdout)
+		return printer.PrintObj(k.objectOrList(found, false), k.Stdout)
 	}
-	w := output.Tabs(k.Stdout)
+	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
-	k.eventHead(w)
+	k.printEventHeader(w)
 	for _, obj := range found {
-		k.eventRow(w, obj.(*corev1.Event))
+		k.printEventRow(w, obj.(*corev1.Event))
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (k *kubectl) eventsFor(object string) (fields.Selector, error) {
 	if err != nil {
 		return nil, err
 	}
-	gvk := schema.FromAPIVersionAndKind(k.release().Shown(res), res.GVK.Kind)
+	gvk := schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), res.GVK.Kind)
 	return fields.Set{"involvedObject.kind": gvk.Kind, "involvedObject.apiVersion": gvk.GroupVersion().String(),
 		"involvedObject.name": name}.AsSelector(), nil
 }
@@ -106,17 +106,17 @@ func LastSeen(obj api.Object) time.Time {
 	}
 }
 
-func (k *kubectl) eventHead(w io.Writer) {
-	if k.is("no-headers") {
+func (k *kubectl) printEventHeader(w io.Writer) {
+	if k.boolFlag("no-headers") {
 		return
 	}
-	if k.is("all-namespaces") {
+	if k.boolFlag("all-namespaces") {
 		fmt.Fprint(w, "NAMESPACE\t")
 	}
 	fmt.Fprint(w, "LAST SEEN\tTYPE\tREASON\tOBJECT\tMESSAGE\n")
 }
 
-func (k *kubectl) eventRow(w io.Writer, e *corev1.Event) {
+func (k *kubectl) printEventRow(w io.Writer, e *corev1.Event) {
 	now := k.Env.Machine.Clock().Now()
 	since := func(t metav1.Time) string {
 		if t.IsZero() {
@@ -135,7 +135,7 @@ func (k *kubectl) eventRow(w io.Writer, e *corev1.Event) {
 	case e.Count > 1:
 		seen = fmt.Sprintf("%s (x%d over %s)", since(e.LastTimestamp), e.Count, first)
 	}
-	if k.is("all-namespaces") {
+	if k.boolFlag("all-namespaces") {
 		fmt.Fprintf(w, "%s\t", e.Namespace)
 	}
 	fmt.Fprintf(w, "%s\t%s\t%s\t%s/%s\t%s\n", seen, e.Type, e.Reason, e.InvolvedObject.Kind, e.InvolvedObject.Name,
@@ -149,11 +149,11 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) e
 	r.Verb = api.Watch
 	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
 	defer cancel()
-	out := &unread{to: k.Stdout}
-	w := output.Tabs(out)
+	out := &closeDetectingWriter{to: k.Stdout}
+	w := output.NewTabWriter(out)
 	headed := false
 	for !out.closed {
-		event, ok := events.Get(k.proc, k.left(began))
+		event, ok := events.Get(k.proc, k.remainingTimeout(began))
 		switch {
 		case !ok || event == nil:
 			return nil
@@ -162,10 +162,10 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) e
 		case event.Type != api.Added && event.Type != api.Modified || !wanted(event.Object.(*corev1.Event)):
 			continue
 		case !headed:
-			k.eventHead(w)
+			k.printEventHeader(w)
 			headed = true
 		}
-		k.eventRow(w, event.Object.(*corev1.Event))
+		k.printEventRow(w, event.Object.(*corev1.Event))
 		w.Flush()
 	}
 	k.status = exitPipe

@@ -21,13 +21,13 @@ import (
 
 const (
 	// evictRetryDelay is the delay before a refused eviction is retried (EvictErrorRetryDelay).
-	evictRetry = 5 * time.Second
+	evictRetryDelay = 5 * time.Second
 	// podPollInterval is how often drain checks whether a pod is gone.
-	goneInterval = time.Second
+	podPollInterval = time.Second
 )
 
 // withProc returns a copy of the drainer that runs in the simulated goroutine p.
-func (d *drainer) on(p *sim.Proc) *drainer {
+func (d *drainer) withProc(p *sim.Proc) *drainer {
 	there, k := *d, *d.kubectl
 	there.kubectl, k.proc = &k, p
 	return &there
@@ -46,7 +46,7 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 	deadline := d.deadline()
 	results := sim.NewQueue[error](d.proc.Kernel())
 	start := func(pod *corev1.Pod) {
-		d.process.Go("evict "+pod.Name, func(p *sim.Proc) { results.Put(d.on(p).evictPod(pod, deadline)) })
+		d.process.Go("evict "+pod.Name, func(p *sim.Proc) { results.Put(d.withProc(p).evictPod(pod, deadline)) })
 	}
 	start(pods[len(pods)-1]) // Go's scheduler runs the most recently started goroutine first
 	for _, pod := range pods[:len(pods)-1] {
@@ -75,9 +75,9 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 // evictPod evicts one pod, retrying as needed, and waits until it is gone.
 func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 	for {
-		d.sayEvicting(pod)
+		d.printEvicting(pod)
 		if d.Minor >= 17 && d.proc.Now() >= deadline {
-			return fmt.Errorf("error when evicting %s: global timeout reached: %v", d.called(pod), d.timeout)
+			return fmt.Errorf("error when evicting %s: global timeout reached: %v", d.podReference(pod), d.timeout)
 		}
 		err := d.sendEviction(pod)
 		terminating := apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) &&
@@ -87,39 +87,39 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 			if d.dry == dryServer {
 				return nil
 			}
-			return d.awaitEnd(pod, deadline)
+			return d.waitForEviction(pod, deadline)
 		case apierrors.IsNotFound(err):
 			return nil
 		case apierrors.IsTooManyRequests(err):
 			if d.Minor >= 13 {
-				d.Failf(1, "error when evicting %s (will retry after %v): %v", d.called(pod), evictRetry, err)
+				d.Failf(1, "error when evicting %s (will retry after %v): %v", d.podReference(pod), evictRetryDelay, err)
 			}
 		case terminating && d.Minor >= 27:
 			d.Failf(1, "error when evicting pod %q from terminating namespace %q (will retry after %v): %v", pod.Name,
-				pod.Namespace, evictRetry, err)
+				pod.Namespace, evictRetryDelay, err)
 		case terminating:
-			d.Failf(1, "error when evicting pod %q (will retry after %v): %v", pod.Name, evictRetry, err)
+			d.Failf(1, "error when evicting pod %q (will retry after %v): %v", pod.Name, evictRetryDelay, err)
 		default:
-			return fmt.Errorf("error when evicting %s: %v", d.called(pod), err)
+			return fmt.Errorf("error when evicting %s: %v", d.podReference(pod), err)
 		}
-		d.proc.Sleep(evictRetry)
+		d.proc.Sleep(evictRetryDelay)
 		if fresh, err := d.getPod(pod); err == nil && d.Minor >= 20 {
 			pod = fresh
 		}
 	}
 }
 
-func (d *drainer) sayEvicting(pod *corev1.Pod) {
+func (d *drainer) printEvicting(pod *corev1.Pod) {
 	switch {
 	case d.Minor >= 18:
-		d.Printf("evicting pod %s/%s%s\n", pod.Namespace, pod.Name, d.dry.after())
+		d.Printf("evicting pod %s/%s%s\n", pod.Namespace, pod.Name, d.dry.suffix())
 	case d.Minor >= 14:
 		d.Printf("evicting pod %q\n", pod.Name)
 	}
 }
 
 // podReference formats a pod's name as this release's error messages do.
-func (d *drainer) called(pod *corev1.Pod) string {
+func (d *drainer) podReference(pod *corev1.Pod) string {
 	if d.Minor >= 20 {
 		return fmt.Sprintf("pods/%q -n %q", pod.Name, pod.Namespace)
 	}
@@ -143,8 +143,8 @@ func (d *drainer) getPod(pod *corev1.Pod) (*corev1.Pod, error) {
 }
 
 // waitForEviction waits until an evicted pod is gone.
-func (d *drainer) awaitEnd(pod *corev1.Pod, deadline sim.Time) error {
-	err := d.awaitGone([]*corev1.Pod{pod}, deadline, "evicted", "eviction failed")
+func (d *drainer) waitForEviction(pod *corev1.Pod, deadline sim.Time) error {
+	err := d.waitForPodsGone([]*corev1.Pod{pod}, deadline, "evicted", "eviction failed")
 	switch {
 	case err == nil:
 		return nil
@@ -163,25 +163,25 @@ func (d *drainer) deletePods(pods []*corev1.Pod) error {
 			return err
 		}
 	}
-	return d.awaitGone(pods, d.deadline(), "deleted", "deletion failed")
+	return d.waitForPodsGone(pods, d.deadline(), "deleted", "deletion failed")
 }
 
 // waitForPodsGone polls every second until each pod is gone or has been replaced by another of the same name.
-func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed string) error {
+func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, failed string) error {
 	for next := d.proc.Now(); ; {
 		var pending []*corev1.Pod
 		for _, pod := range pods {
 			now, err := d.getPod(pod)
 			switch {
 			case api.IsNotFound(err), err == nil && now.UID != pod.UID:
-				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dry.after())
-				*d.saidOfPods = done
+				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dry.suffix())
+				*d.lastPodOperation = done
 			case err != nil:
 				if d.Minor >= 29 {
-					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dry.after())
+					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dry.suffix())
 				}
 				return err
-			case d.skips(now):
+			case d.shouldSkip(now):
 				d.Printf("pod %q has DeletionTimestamp older than %v seconds, skipping\n", pod.Name,
 					int(d.skipAfter/time.Second))
 			default:
@@ -194,7 +194,7 @@ func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed 
 		}
 		now := d.proc.Now()
 		for next <= now {
-			next = next.Add(goneInterval)
+			next = next.Add(podPollInterval)
 		}
 		switch exact := done == "deleted" || d.Minor >= 32; {
 		case !exact && (d.Minor < 17 || now < deadline): // these releases notice the timeout only after a poll
@@ -202,14 +202,14 @@ func (d *drainer) awaitGone(pods []*corev1.Pod, deadline sim.Time, done, failed 
 			return fmt.Errorf("global timeout reached: %v", d.timeout)
 		case next > deadline:
 			d.proc.Sleep(deadline.Sub(now))
-			return d.waitedTooLong()
+			return d.timeoutError()
 		}
 		d.proc.Sleep(next.Sub(now))
 	}
 }
 
 // timeoutError returns this release's error for a wait that exceeds --timeout.
-func (d *drainer) waitedTooLong() error {
+func (d *drainer) timeoutError() error {
 	if d.Minor >= 32 {
 		return errors.New("context deadline exceeded")
 	}

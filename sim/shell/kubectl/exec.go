@@ -22,12 +22,12 @@ func runExec(k *kubectl, args []string) error {
 		return usagef("pod, type/name or --filename must be specified")
 	case len(command) == 0:
 		return usagef("you must specify at least one command for the container")
-	case dash < 0 && k.minor() >= 31:
+	case dash < 0 && k.clientMinor() >= 31:
 		return usagef("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
 			"See 'kubectl exec -h' for help and examples")
-	case dash < 0 && k.minor() >= 18 && !k.is("quiet"):
+	case dash < 0 && k.clientMinor() >= 18 && !k.boolFlag("quiet"):
 		again := ""
-		if k.minor() == 18 {
+		if k.clientMinor() == 18 {
 			again = "kubectl " // v1.18 prints "kubectl" twice in this warning
 		}
 		k.Failf(0, "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use %skubectl exec "+
@@ -39,23 +39,23 @@ func runExec(k *kubectl, args []string) error {
 	}
 	options := url.Values{"command": command}
 	if k.interactive() && len(command) == 1 && isShell(command[0]) {
-		if _, err := k.containerOf(pod, "exec", container, options); err != nil {
+		if _, err := k.containerRequest(pod, "exec", container, options); err != nil {
 			return err
 		}
-		k.enter(pod, container, "")
+		k.enterContainer(pod, container, "")
 		return nil
 	}
-	if k.is("stdin") && !k.Stdin.Terminal() {
-		options.Set("stdin", k.Stdin.All(k.proc))
+	if k.boolFlag("stdin") && !k.Stdin.IsTerminal() {
+		options.Set("stdin", k.Stdin.ReadAll(k.proc))
 	}
-	ended, err := k.execute(pod, container, options)
+	ended, err := k.execInContainer(pod, container, options)
 	if err != nil {
 		return err
 	}
 	k.Printf("%s", ended.Stdout)
 	fmt.Fprint(k.Stderr, ended.Stderr)
 	k.status = ended.Status
-	k.tellStatus()
+	k.printExitCode()
 	return nil
 }
 
@@ -69,13 +69,13 @@ func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 	if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 		return nil, "", usagef("cannot exec into a container in a completed pod; current phase is %s", pod.Status.Phase)
 	}
-	container, err := k.chooseContainer(pod, k.text("container"))
+	container, err := k.chooseContainer(pod, k.stringFlag("container"))
 	return pod, container, err
 }
 
 // execInContainer runs a command in a container and waits for it to finish.
-func (k *kubectl) execute(pod *corev1.Pod, container string, options url.Values) (e containerd.Execution, err error) {
-	text, err := k.containerOf(pod, "exec", container, options)
+func (k *kubectl) execInContainer(pod *corev1.Pod, container string, options url.Values) (e containerd.ExecResult, err error) {
+	text, err := k.containerRequest(pod, "exec", container, options)
 	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") { // this error arrives over the exec stream, not as an API status
 		err = errors.New(err.Error())
 	}
@@ -86,7 +86,7 @@ func (k *kubectl) execute(pod *corev1.Pod, container string, options url.Values)
 	return e, err
 }
 
-func (k *kubectl) tellStatus() {
+func (k *kubectl) printExitCode() {
 	if k.status != 0 {
 		k.Failf(0, "command terminated with exit code %d", k.status)
 	}

@@ -21,7 +21,7 @@ func runExplain(k *kubectl, args []string) error {
 	case len(args) > 1:
 		return usagef("We accept only this format: explain RESOURCE\n")
 	}
-	if k.text("output") == "plaintext-openapiv2" {
+	if k.stringFlag("output") == "plaintext-openapiv2" {
 		return usagef("kubectl explain -o plaintext-openapiv2 is not modelled by ksim: there is plaintext")
 	}
 	if _, err := k.do(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
@@ -36,7 +36,7 @@ func runExplain(k *kubectl, args []string) error {
 	for n := len(parts); n > 0 && res == nil; n-- {
 		word := strings.Join(parts[:n], ".")
 		res, err = k.resourceOf(word)
-		if err == nil && n > 1 && !slices.Contains(groupsOf(res), strings.Join(parts[1:n], ".")) {
+		if err == nil && n > 1 && !slices.Contains(groupSuffixes(res), strings.Join(parts[1:n], ".")) {
 			res = nil // unlike other commands, explain does not accept a prefix of the group name
 		}
 		path = parts[n:]
@@ -44,19 +44,19 @@ func runExplain(k *kubectl, args []string) error {
 	if res == nil {
 		return usagef("the server doesn't have a resource type %q", parts[0])
 	}
-	if format := k.text("output"); format != "plaintext" {
+	if format := k.stringFlag("output"); format != "plaintext" {
 		return usagef("unrecognized format: %s", format)
 	}
 	if v := res.Version; v != nil && v.Schema != nil && v.Schema.OpenAPIV3Schema != nil {
-		e := explain.Explanation{To: k.Stdout, GVK: res.GVK, Recursive: k.is("recursive")}
+		e := explain.Explanation{Out: k.Stdout, GVK: res.GVK, Recursive: k.boolFlag("recursive")}
 		return e.Custom(v.Schema.OpenAPIV3Schema, path)
 	}
 	object := res.New()
 	if _, untyped := object.(*unstructured.Unstructured); untyped {
 		return usagef("kubectl explain %s is not modelled by ksim", res.Plural)
 	}
-	gvk := schema.FromAPIVersionAndKind(k.release().Shown(res), res.GVK.Kind)
-	if version := k.text("api-version"); version != "" {
+	gvk := schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), res.GVK.Kind)
+	if version := k.stringFlag("api-version"); version != "" {
 		gvk = schema.FromAPIVersionAndKind(version, res.GVK.Kind)
 		if served, err := k.mapping(gvk); err != nil || served == nil {
 			return usagef("couldn't find resource for \"%v\"", gvk.GroupVersion().WithResource(res.Plural))
@@ -65,11 +65,11 @@ func runExplain(k *kubectl, args []string) error {
 	if gvk == autoscalingv1.SchemeGroupVersion.WithKind("HorizontalPodAutoscaler") {
 		object = &autoscalingv1.HorizontalPodAutoscaler{}
 	}
-	e := explain.Explanation{To: k.Stdout, GVK: gvk, Recursive: k.is("recursive"), Minor: k.release().Minor}
+	e := explain.Explanation{Out: k.Stdout, GVK: gvk, Recursive: k.boolFlag("recursive"), Minor: k.serverRelease().Minor}
 	return e.Field(object, path)
 }
 
 // groupSuffixes returns the ways in which a resource's group can be written after its name.
-func groupsOf(res *api.Resource) []string {
+func groupSuffixes(res *api.Resource) []string {
 	return []string{res.GVK.Group, res.GVK.Version + "." + res.GVK.Group}
 }

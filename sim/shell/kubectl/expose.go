@@ -22,11 +22,11 @@ func runExpose(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	found, err := k.exposed(args)
+	found, err := k.selectObjectsToExpose(args)
 	if err != nil {
 		return err
 	}
-	_, err = k.eachOf(found, func(at *info) error {
+	_, err = k.visitInfos(found, func(at *resourceInfo) error {
 		switch at.resource {
 		case api.Services, api.Pods, api.Deployments, api.ReplicaSets, api.ReplicationControllers:
 		default:
@@ -36,7 +36,7 @@ func runExpose(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		obj, err := k.overridden(service)
+		obj, err := k.applyOverrides(service)
 		if err != nil {
 			return err
 		}
@@ -47,31 +47,31 @@ func runExpose(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		return k.say(made, "exposed", dry)
+		return k.printResult(made, "exposed", dry)
 	})
 	return err
 }
 
 // selectObjectsToExpose is like selectObjects but ignores --selector, which for expose is the new Service's selector.
-func (k *kubectl) exposed(args []string) ([]*info, error) {
-	selector := k.text("selector")
+func (k *kubectl) selectObjectsToExpose(args []string) ([]*resourceInfo, error) {
+	selector := k.stringFlag("selector")
 	defer k.flags.Set("selector", selector)
 	if err := k.flags.Set("selector", ""); err != nil {
 		return nil, err
 	}
-	return k.chosen(args, false)
+	return k.selectObjects(args, false)
 }
 
 // applyOverrides patches an object with the value of --overrides.
-func (k *kubectl) overridden(obj api.Object) (api.Object, error) {
-	if k.text("overrides") == "" {
+func (k *kubectl) applyOverrides(obj api.Object) (api.Object, error) {
+	if k.stringFlag("overrides") == "" {
 		return obj, nil
 	}
-	kind, known := patchKinds()[k.text("override-type")]
+	kind, known := patchKinds()[k.stringFlag("override-type")]
 	if !known {
-		return nil, fmt.Errorf("invalid override type: %v", k.text("override-type"))
+		return nil, fmt.Errorf("invalid override type: %v", k.stringFlag("override-type"))
 	}
-	next, err := patchLocally(&info{object: obj, resource: api.ResourceOf(obj)}, kind, []byte(k.text("overrides")))
+	next, err := patchLocally(&resourceInfo{object: obj, resource: api.ResourceOf(obj)}, kind, []byte(k.stringFlag("overrides")))
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +79,8 @@ func (k *kubectl) overridden(obj api.Object) (api.Object, error) {
 	return next, nil
 }
 
-func (k *kubectl) serviceFor(at *info) (*corev1.Service, error) {
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: k.text("name"), Labels: at.object.GetLabels()}}
+func (k *kubectl) serviceFor(at *resourceInfo) (*corev1.Service, error) {
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: k.stringFlag("name"), Labels: at.object.GetLabels()}}
 	if service.Name == "" {
 		service.Name = at.name[:min(len(at.name), 63)]
 	}
@@ -88,35 +88,35 @@ func (k *kubectl) serviceFor(at *info) (*corev1.Service, error) {
 	if service.Spec.Selector, err = k.podLabels(at); err != nil {
 		return nil, err
 	}
-	if text := k.text("labels"); text != "" {
-		if service.Labels, err = labelsFrom(text); err != nil {
+	if text := k.stringFlag("labels"); text != "" {
+		if service.Labels, err = parseLabels(text); err != nil {
 			return nil, err
 		}
 	}
 	if service.Spec.Ports, err = k.servicePorts(at); err != nil {
 		return nil, err
 	}
-	if ip := k.text("external-ip"); ip != "" {
+	if ip := k.stringFlag("external-ip"); ip != "" {
 		service.Spec.ExternalIPs = []string{ip}
 	}
-	service.Spec.Type = corev1.ServiceType(k.text("type"))
+	service.Spec.Type = corev1.ServiceType(k.stringFlag("type"))
 	if service.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		service.Spec.LoadBalancerIP = k.text("load-balancer-ip")
+		service.Spec.LoadBalancerIP = k.stringFlag("load-balancer-ip")
 	}
-	service.Spec.SessionAffinity = corev1.ServiceAffinity(k.text("session-affinity"))
+	service.Spec.SessionAffinity = corev1.ServiceAffinity(k.stringFlag("session-affinity"))
 	switch service.Spec.SessionAffinity {
 	case "", corev1.ServiceAffinityNone, corev1.ServiceAffinityClientIP:
 	default:
-		return nil, fmt.Errorf("unknown session affinity: %s", k.text("session-affinity"))
+		return nil, fmt.Errorf("unknown session affinity: %s", k.stringFlag("session-affinity"))
 	}
-	service.Spec.ClusterIP = k.text("cluster-ip")
+	service.Spec.ClusterIP = k.stringFlag("cluster-ip")
 	return service, nil
 }
 
 // podLabels returns the selector of the new Service, from --selector or from the exposed object.
-func (k *kubectl) podLabels(at *info) (map[string]string, error) {
-	if text := k.text("selector"); text != "" {
-		return labelsFrom(text)
+func (k *kubectl) podLabels(at *resourceInfo) (map[string]string, error) {
+	if text := k.stringFlag("selector"); text != "" {
+		return parseLabels(text)
 	}
 	const failed = "couldn't retrieve selectors via --selector flag or introspection: "
 	var found map[string]string
@@ -143,7 +143,7 @@ func (k *kubectl) podLabels(at *info) (map[string]string, error) {
 }
 
 // parseLabels parses KEY=VALUE,KEY=VALUE.
-func labelsFrom(text string) (map[string]string, error) {
+func parseLabels(text string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, pair := range strings.Split(text, ",") {
 		key, value, ok := strings.Cut(pair, "=")
@@ -160,15 +160,15 @@ func labelsFrom(text string) (map[string]string, error) {
 
 // servicePorts returns the ports given by --port, or else all ports that the exposed object declares, with their
 // protocols.
-func (k *kubectl) servicePorts(at *info) ([]corev1.ServicePort, error) {
+func (k *kubectl) servicePorts(at *resourceInfo) ([]corev1.ServicePort, error) {
 	protocols := declaredPorts(at.object)
-	wanted := strings.Split(k.text("port"), ",")
-	if k.text("port") == "" {
+	wanted := strings.Split(k.stringFlag("port"), ",")
+	if k.stringFlag("port") == "" {
 		wanted = nil
 		for _, port := range slices.Sorted(maps.Keys(protocols)) {
 			wanted = append(wanted, strconv.Itoa(int(port)))
 		}
-		if len(wanted) == 0 && k.text("cluster-ip") != corev1.ClusterIPNone {
+		if len(wanted) == 0 && k.stringFlag("cluster-ip") != corev1.ClusterIPNone {
 			return nil, errors.New("couldn't find port via --port flag or introspection")
 		}
 	}
@@ -184,8 +184,8 @@ func (k *kubectl) servicePorts(at *info) ([]corev1.ServicePort, error) {
 		}
 		speaks := protocols[int32(number)]
 		switch {
-		case k.text("protocol") != "":
-			speaks = []corev1.Protocol{corev1.Protocol(k.text("protocol"))}
+		case k.stringFlag("protocol") != "":
+			speaks = []corev1.Protocol{corev1.Protocol(k.stringFlag("protocol"))}
 		case len(speaks) == 0:
 			speaks = []corev1.Protocol{corev1.ProtocolTCP}
 		}
@@ -195,7 +195,7 @@ func (k *kubectl) servicePorts(at *info) ([]corev1.ServicePort, error) {
 			if len(speaks) > 1 {
 				port.Name = fmt.Sprintf("port-%d-%s", i+1, strings.ToLower(string(protocol)))
 			}
-			if target := k.text("target-port"); target != "" {
+			if target := k.stringFlag("target-port"); target != "" {
 				port.TargetPort = intstr.Parse(target)
 			}
 			ports = append(ports, port)

@@ -27,7 +27,7 @@ import (
 // certificates, passwords and profiling.
 
 // versionedFlag describes a flag that differs between kubectl releases.
-type flagOfReleases struct {
+type versionedFlag struct {
 	verb, name   string // an empty verb means all commands
 	kind         string // the flag's type, if the flag no longer exists in v0.36
 	since, until int    // the range of minor releases that have the flag; until is 0 if it was never removed
@@ -35,9 +35,9 @@ type flagOfReleases struct {
 	notice       string
 }
 
-const withoutEffect = "has no effect and will be removed in the future."
+const noEffectNotice = "has no effect and will be removed in the future."
 
-var flagsOfReleases = [...]flagOfReleases{
+var versionedFlags = [...]versionedFlag{
 	{name: "record", deprecated: 22, notice: "--record will be removed in the future"},
 	{verb: "autoscale", name: "cpu-percent", deprecated: 35, notice: "Use --cpu with percentage or " +
 		"resource quantity format (e.g., '70%' for utilization or '500m' for milliCPU)."},
@@ -52,14 +52,14 @@ var flagsOfReleases = [...]flagOfReleases{
 	{verb: "drain", name: "skip-wait-for-delete-timeout", since: 18},
 	{verb: "version", name: "short", kind: "bool", until: 27, deprecated: 24,
 		notice: "and will be removed in the future. The --short output will become the default."},
-	{verb: "run", name: "replicas", kind: "int32", until: 20, deprecated: 18, notice: withoutEffect},
-	{verb: "run", name: "generator", kind: "string", until: 20, deprecated: 18, notice: withoutEffect},
+	{verb: "run", name: "replicas", kind: "int32", until: 20, deprecated: 18, notice: noEffectNotice},
+	{verb: "run", name: "generator", kind: "string", until: 20, deprecated: 18, notice: noEffectNotice},
 }
 
 // findVersionedFlag returns the release information of a flag. differs is false if the flag is the same in all
 // releases.
-func releasesOf(verb, flag string) (of flagOfReleases, differs bool) {
-	for _, of := range flagsOfReleases {
+func findVersionedFlag(verb, flag string) (of versionedFlag, differs bool) {
+	for _, of := range versionedFlags {
 		if of.name == flag && (of.verb == "" || of.verb == verb) {
 			return of, true
 		}
@@ -71,21 +71,21 @@ func releasesOf(verb, flag string) (of flagOfReleases, differs bool) {
 // precedence, because --user has a different meaning in some commands.
 func (k *kubectl) addFlags(root *usage.Command) {
 	flags := k.command.Flags()
-	for _, of := range flagsOfReleases {
+	for _, of := range versionedFlags {
 		if of.kind != "" && of.verb == k.verb {
 			flags = append(flags, usage.Flag{Name: of.name, Type: of.kind})
 		}
 	}
-	unmodelled := strings.Fields(unmodelledFlags[k.verb])
+	unmodelled := strings.Fields(unmodeledFlags[k.verb])
 	for _, flag := range slices.Concat(flags, root.Flags(), []usage.Flag{{Name: "help", Short: "h", Type: "bool"}}) {
-		of, differs := releasesOf(k.verb, flag.Name)
+		of, differs := findVersionedFlag(k.verb, flag.Name)
 		switch {
 		case slices.Contains(unmodelled, flag.Name), k.flags.Lookup(flag.Name) != nil:
 		case !differs:
 			addFlag(k.flags, flag)
-		case k.minor() >= of.since && (of.until == 0 || k.minor() <= of.until):
+		case k.clientMinor() >= of.since && (of.until == 0 || k.clientMinor() <= of.until):
 			added := addFlag(k.flags, flag)
-			if k.minor() >= of.deprecated {
+			if k.clientMinor() >= of.deprecated {
 				added.Deprecated = of.notice
 			}
 		}
@@ -116,8 +116,8 @@ func addFlag(set *pflag.FlagSet, flag usage.Flag) *pflag.Flag {
 		set.StringP(flag.Name, flag.Short, "", "")
 	}
 	added := set.Lookup(flag.Name)
-	if flag.Bare != "" {
-		added.NoOptDefVal = flag.Bare
+	if flag.NoOptDefault != "" {
+		added.NoOptDefVal = flag.NoOptDefault
 	}
 	if flag.Default != "" && flag.Default[0] != '[' { // list defaults are empty or applied by the command itself
 		if err := added.Value.Set(flag.Default); err != nil {
@@ -129,14 +129,14 @@ func addFlag(set *pflag.FlagSet, flag usage.Flag) *pflag.Flag {
 
 // parseFlags parses the flags and, for --record, reconstructs the command line (parseCommandArguments in
 // genericclioptions).
-func (k *kubectl) parse(args []string) error {
+func (k *kubectl) parseFlags(args []string) error {
 	given := ""
 	err := k.flags.ParseAll(args, func(flag *pflag.Flag, value string) error {
 		given += " --" + flag.Name + "=" + value
 		return k.flags.Set(flag.Name, value)
 	})
-	if err == nil && k.has("record") {
-		k.cause = "kubectl " + program.Words(append([]string{k.verb}, k.flags.Args()...)) + given
+	if err == nil && k.hasFlag("record") {
+		k.recordedCommand = "kubectl " + program.JoinArgs(append([]string{k.verb}, k.flags.Args()...)) + given
 	}
 	return err
 }
@@ -144,29 +144,29 @@ func (k *kubectl) parse(args []string) error {
 // connect creates the API client, taking the server and credentials from the flags, the kubeconfig and the defaults.
 func (k *kubectl) connect() error {
 	var err error
-	if k.timeout, err = parseTimeout(k.text("request-timeout")); err != nil {
+	if k.timeout, err = parseTimeout(k.stringFlag("request-timeout")); err != nil {
 		return err
 	}
 	file, err := k.readConfig()
 	if err != nil {
 		return err
 	}
-	at, err := file.resolve(k.text("context"), k.text("cluster"), k.text("user"))
+	at, err := file.resolve(k.stringFlag("context"), k.stringFlag("cluster"), k.stringFlag("user"))
 	if err != nil {
 		return err
 	}
-	if err := k.identify(file, &at); err != nil {
+	if err := k.loadIdentity(file, &at); err != nil {
 		return err
 	}
 	as := k.inCluster(&at)
-	if admin.Visits(k.Env) && k.text("context") == "" {
+	if admin.IsGradingOnClusterMachine(k.Env) && k.stringFlag("context") == "" {
 		at.namespace = metav1.NamespaceDefault
 	}
-	if k.namespace = k.text("namespace"); k.namespace == "" {
+	if k.namespace = k.stringFlag("namespace"); k.namespace == "" {
 		k.namespace = at.namespace
 	}
-	trusted := at.server != "" || k.is("insecure-skip-tls-verify") || k.text("certificate-authority") != ""
-	if server := k.text("server"); server != "" {
+	trusted := at.server != "" || k.boolFlag("insecure-skip-tls-verify") || k.stringFlag("certificate-authority") != ""
+	if server := k.stringFlag("server"); server != "" {
 		at.server = server
 		if !strings.Contains(server, "://") {
 			at.server = "http://" + server
@@ -178,35 +178,35 @@ func (k *kubectl) connect() error {
 	// kubectl sends both a certificate and a token, and the API server checks the certificate first. A cluster's initial
 	// kubeconfig leaves the administrator's certificate implicit.
 	certified := len(at.certificate) > 0 || at.certificateFile != "" || at.token == "" && at.user == "kubernetes-admin"
-	if token := k.text("token"); token != "" && !certified {
+	if token := k.stringFlag("token"); token != "" && !certified {
 		at.token = token
 	}
 	if strings.HasPrefix(at.server, "http:") { // the insecure port does not authenticate clients
 		at.token = ""
 	}
 	if !trusted && strings.HasPrefix(at.server, "https:") {
-		k.refusal = &unreached{at.server,
+		k.tlsError = &connectionError{at.server,
 			errors.New("tls: failed to verify certificate: x509: certificate signed by unknown authority")}
 	}
 	groups, _ := k.flags.GetStringArray("as-group") // cannot fail: the flag is always defined
-	if user := k.text("as"); user != "" {
+	if user := k.stringFlag("as"); user != "" {
 		as, at.user = &api.Impersonation{User: user, Groups: groups}, user
 	} else if len(groups) > 0 {
 		return fmt.Errorf("requesting uid, groups or user-extra for %s without impersonating a user", at.user)
 	}
-	if k.is("insecure-skip-tls-verify") {
+	if k.boolFlag("insecure-skip-tls-verify") {
 		at.authority = ""
 	}
 	k.server, k.user = at.server, at.user
 	k.client = admin.Of(k.Env).Client(k.process, controlplane.ClientConfig{Server: at.server, User: at.user,
-		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.own().Version(), Authority: at.authority, As: as,
-		Expires: controlplane.CertificateEnd(at.certificate)})
+		Groups: at.groups, Token: at.token, UserAgent: "kubectl/" + k.clientRelease().Version(), Authority: at.authority, As: as,
+		Expires: controlplane.CertificateExpiry(at.certificate)})
 	return nil
 }
 
 // loadIdentity sets the user name and groups from the client certificate, which may be in a file relative to the
 // kubeconfig.
-func (k *kubectl) identify(config *kubeconfig, at *endpoint) error {
+func (k *kubectl) loadIdentity(config *kubeconfig, at *resolvedContext) error {
 	if file := at.certificateFile; file != "" {
 		if !path.IsAbs(file) {
 			file = path.Join(path.Dir(config.path), file)
@@ -226,7 +226,7 @@ func (k *kubectl) identify(config *kubeconfig, at *endpoint) error {
 
 // adaptFlagError rewords an invalid flag value error to match kubectl, whose pflag (v1.0) passes on the errors of
 // strconv and time unchanged.
-func flagProblem(err error) error {
+func adaptFlagError(err error) error {
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
 		return err
@@ -269,27 +269,27 @@ func (k *kubectl) do(r *api.Request) (*api.Response, error) {
 	if r.Resource != nil && r.Resource.Namespaced && r.Namespace == "" && r.Verb != api.List {
 		r.Namespace = k.namespace
 	}
-	r.Within, r.Managed = k.timeout, k.printsOwners()
+	r.Timeout, r.ManagedFields = k.timeout, k.printsManagedFields()
 	if m := k.versionOf(r.Resource); m != nil && r.Subresource == "" {
 		if err := route.UseVersion(r, m); err != nil {
 			return nil, err
 		}
 	}
 	asked := r
-	if k.refusal != nil { // a TLS error only shows once a connection is made, so send a harmless request
-		r = &api.Request{Verb: api.Get, Path: "/version", Within: k.timeout}
+	if k.tlsError != nil { // a TLS error only shows once a connection is made, so send a harmless request
+		r = &api.Request{Verb: api.Get, Path: "/version", Timeout: k.timeout}
 	}
 	resp, err := k.client.Do(k.proc, r)
-	k.discovered(err)
+	k.recordDiscovery(err)
 	if err == nil && resp.Release != nil {
-		k.remember(resp.Release)
+		k.setServerRelease(resp.Release)
 	}
 	var status *apierrors.StatusError
 	if err != nil && !errors.As(err, &status) {
-		return nil, &unreached{server: k.server, err: err}
+		return nil, &connectionError{server: k.server, err: err}
 	}
-	if k.refusal != nil {
-		return nil, k.refusal
+	if k.tlsError != nil {
+		return nil, k.tlsError
 	}
 	if err == nil {
 		k.warn(resp.Warnings...)

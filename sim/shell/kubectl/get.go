@@ -18,9 +18,9 @@ import (
 
 // format returns the output format selected by the flags.
 func (k *kubectl) format() *output.Format {
-	return &output.Format{Name: k.text("output"), Template: k.text("template"), Minor: k.minor(),
-		AllowMissingKeys: k.is("allow-missing-template-keys"), ShowManagedFields: k.is("show-managed-fields"),
-		Read: func(path string) ([]byte, error) {
+	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), Minor: k.clientMinor(),
+		AllowMissingKeys: k.boolFlag("allow-missing-template-keys"), ShowManagedFields: k.boolFlag("show-managed-fields"),
+		ReadFile: func(path string) ([]byte, error) {
 			data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(path))
 			if err != nil {
 				return nil, fmt.Errorf("open %s: no such file or directory", path)
@@ -31,11 +31,11 @@ func (k *kubectl) format() *output.Format {
 
 // printsManagedFields reports whether the output may include managedFields. A template can show them even without
 // --show-managed-fields.
-func (k *kubectl) printsOwners() bool {
+func (k *kubectl) printsManagedFields() bool {
 	names := func(flag string) bool {
-		return k.flags.Changed(flag) && strings.Contains(k.text(flag), "managedFields")
+		return k.flags.Changed(flag) && strings.Contains(k.stringFlag(flag), "managedFields")
 	}
-	return k.flags.Changed("show-managed-fields") && k.is("show-managed-fields") || names("output") || names("template")
+	return k.flags.Changed("show-managed-fields") && k.boolFlag("show-managed-fields") || names("output") || names("template")
 }
 
 // getter is the state of one kubectl get.
@@ -48,34 +48,34 @@ type getter struct {
 }
 
 func runGet(k *kubectl, args []string) error {
-	g := &getter{kubectl: k, format: k.format(), sortBy: k.text("sort-by")}
-	g.format.Get, g.format.NoHeaders = true, k.is("no-headers")
+	g := &getter{kubectl: k, format: k.format(), sortBy: k.stringFlag("sort-by")}
+	g.format.IsGet, g.format.NoHeaders = true, k.boolFlag("no-headers")
 	labels, _ := k.flags.GetStringSlice("label-columns") // cannot fail: the command defines this flag
-	g.options = output.Table{NoHeaders: k.is("no-headers"), Wide: g.format.Name == "wide",
-		ShowLabels: k.is("show-labels"), Labels: labels}
+	g.options = output.Table{NoHeaders: k.boolFlag("no-headers"), Wide: g.format.Name == "wide",
+		ShowLabels: k.boolFlag("show-labels"), Labels: labels}
 	if err := g.validate(args); err != nil {
 		return err
 	}
-	if k.text("raw") != "" {
-		return k.raw(k.text("raw"))
+	if k.stringFlag("raw") != "" {
+		return k.getRaw(k.stringFlag("raw"))
 	}
-	asked, err := k.askedFor(args)
+	asked, err := k.requestedTargets(args)
 	if err != nil && len(asked) == 0 {
 		return err
 	}
-	if k.is("watch") || k.is("watch-only") {
+	if k.boolFlag("watch") || k.boolFlag("watch-only") {
 		return g.watch(asked)
 	}
 	g.single = len(asked) == 1 && asked[0].name != ""
-	var found []group
+	var found []fetchResult
 	var problems []error
 	if err != nil { // some of the files could not be read
 		problems = append(problems, err)
 	}
 	for _, t := range asked {
-		one, err := k.find(t, g.format.IsTable())
+		one, err := k.fetchTarget(t, g.format.IsTable())
 		switch {
-		case api.IsNotFound(err) && k.is("ignore-not-found"):
+		case api.IsNotFound(err) && k.boolFlag("ignore-not-found"):
 		case err != nil:
 			problems = append(problems, err)
 		default:
@@ -90,19 +90,19 @@ func runGet(k *kubectl, args []string) error {
 
 func (g *getter) validate(args []string) error {
 	switch {
-	case g.text("raw") != "" && len(args) > 0:
+	case g.stringFlag("raw") != "" && len(args) > 0:
 		return usagef("arguments may not be passed when --raw is specified")
-	case g.text("raw") != "" && (g.is("watch") || g.is("watch-only") || g.text("selector") != ""):
+	case g.stringFlag("raw") != "" && (g.boolFlag("watch") || g.boolFlag("watch-only") || g.stringFlag("selector") != ""):
 		return usagef("--raw may not be specified with other flags that filter the server request or alter the output")
-	case g.text("raw") != "":
+	case g.stringFlag("raw") != "":
 		return nil
 	case len(args) == 0 && g.flags.Lookup("filename").Value.String() == "[]":
 		g.Failf(1, "You must specify the type of resource to get. %s\n", suggestResources)
 		return helpf("get", "Required resource not specified.\nUse \"kubectl explain <resource>\" for a "+
 			"detailed description of that resource (e.g. kubectl explain pods).")
-	case g.is("show-labels") && !g.format.IsTable():
+	case g.boolFlag("show-labels") && !g.format.IsTable():
 		return usagef("--show-labels option cannot be used with %s printer", g.format.Name)
-	case g.is("output-watch-events") && !g.is("watch") && !g.is("watch-only"):
+	case g.boolFlag("output-watch-events") && !g.boolFlag("watch") && !g.boolFlag("watch-only"):
 		return usagef("--output-watch-events option can only be used with --watch or --watch-only")
 	}
 	return nil
@@ -111,44 +111,44 @@ func (g *getter) validate(args []string) error {
 const suggestResources = "Use \"kubectl api-resources\" for a complete list of supported resources."
 
 // requestedTargets returns the targets named by the arguments or files (cli-runtime pkg/resource/builder.go).
-func (k *kubectl) askedFor(args []string) ([]target, error) {
+func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 	if k.flags.Lookup("filename").Value.String() != "[]" {
 		documents, problems := k.documents()
-		var list []target
+		var list []resourceTarget
 		for i := range documents {
-			k.place(&documents[i])
-			list = append(list, target{documents[i].mapping.Resource, documents[i].object.GetName(),
+			k.defaultNamespace(&documents[i])
+			list = append(list, resourceTarget{documents[i].mapping.Resource, documents[i].object.GetName(),
 				documents[i].object.GetNamespace()})
 		}
-		return list, together(problems...)
+		return list, aggregateErrors(problems...)
 	}
-	list, err := k.targets(args)
+	list, err := k.parseTargets(args)
 	if err != nil {
 		return nil, err
 	}
-	filtered := k.text("selector") != "" || k.flags.Lookup("field-selector") != nil && k.text("field-selector") != ""
+	filtered := k.stringFlag("selector") != "" || k.flags.Lookup("field-selector") != nil && k.stringFlag("field-selector") != ""
 	switch named := len(list) > 0 && list[0].name != ""; {
 	case named && filtered:
 		return nil, usagef("name cannot be provided when a selector is specified")
-	case named && k.is("all-namespaces"):
+	case named && k.boolFlag("all-namespaces"):
 		return nil, usagef("a resource cannot be retrieved by name across all namespaces")
 	}
 	return list, nil
 }
 
 // printTables prints the results as human-readable tables.
-func (g *getter) printTables(found []group, problems []error) error {
+func (g *getter) printTables(found []fetchResult, problems []error) error {
 	if g.sortBy != "" && len(found) > 1 { // with several tables, kubectl looks for the sort field in the tables instead of their rows
 		return usagef("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
 	}
 	for _, f := range found {
 		g.options.WithKind = g.options.WithKind || f.resource != found[0].resource
 	}
-	out := &counted{to: g.Stdout}
-	w := output.Tabs(out)
+	out := &separatorWriter{to: g.Stdout}
+	w := output.NewTabWriter(out)
 	var printer output.Printer
 	var last *api.Resource
-	namespaced := !g.is("all-namespaces")
+	namespaced := !g.boolFlag("all-namespaces")
 	for _, f := range found {
 		namespaced = namespaced && f.resource.Namespaced
 		if f.resource != last {
@@ -157,14 +157,14 @@ func (g *getter) printTables(found []group, problems []error) error {
 			out.separate = last != nil && !g.options.NoHeaders && out.written > 0
 			printer, last = g.tablePrinter(f.resource), f.resource
 		}
-		if t := g.table(f); t != nil {
+		if t := g.sortedTable(f); t != nil {
 			if err := printer.PrintObj(t, w); err != nil {
 				return err
 			}
 		}
 	}
 	w.Flush()
-	if out.written == 0 && !g.is("ignore-not-found") && len(problems) == 0 {
+	if out.written == 0 && !g.boolFlag("ignore-not-found") && len(problems) == 0 {
 		if namespaced {
 			g.Failf(0, "No resources found in %s namespace.", g.namespace)
 		} else {
@@ -177,17 +177,17 @@ func (g *getter) printTables(found []group, problems []error) error {
 func (g *getter) tablePrinter(res *api.Resource) output.Printer {
 	options := g.options
 	options.Kind = res.GVK.GroupKind()
-	options.WithNamespace = g.is("all-namespaces") && res.Namespaced
-	options.WithKind = options.WithKind || g.is("show-kind")
+	options.WithNamespace = g.boolFlag("all-namespaces") && res.Namespaced
+	options.WithKind = options.WithKind || g.boolFlag("show-kind")
 	return &options
 }
 
 // sortedTable returns a result's table, sorted by --sort-by. If sorting fails it returns nil, and kubectl silently
 // prints nothing.
-func (g *getter) table(f group) *metav1.Table {
+func (g *getter) sortedTable(f fetchResult) *metav1.Table {
 	if g.sortBy != "" && len(f.objects) > 1 {
 		var err error
-		if f.table.Rows, err = sortedAs(g, f.objects, f.table.Rows); err != nil {
+		if f.table.Rows, err = sortLikeObjects(g, f.objects, f.table.Rows); err != nil {
 			return nil
 		}
 	}
@@ -195,12 +195,12 @@ func (g *getter) table(f group) *metav1.Table {
 }
 
 // sortLikeObjects sorts list, which has one entry per object, in the order that --sort-by gives the objects.
-func sortedAs[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
+func sortLikeObjects[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 	contents := make([]map[string]any, len(objects))
 	for i, obj := range objects {
-		contents[i] = g.content(obj).Object
+		contents[i] = g.toUnstructured(obj).Object
 	}
-	order, err := output.Order(contents, g.sortBy)
+	order, err := output.SortOrder(contents, g.sortBy)
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +212,7 @@ func sortedAs[T any](g *getter, objects []api.Object, list []T) ([]T, error) {
 }
 
 // printObjects prints the results in a machine-readable format, as a single object or a List.
-func (g *getter) printObjects(found []group, problems []error) error {
+func (g *getter) printObjects(found []fetchResult, problems []error) error {
 	if g.single && len(problems) > 0 {
 		return problems[0]
 	}
@@ -220,7 +220,7 @@ func (g *getter) printObjects(found []group, problems []error) error {
 	for _, f := range found {
 		objects = append(objects, f.objects...)
 	}
-	if len(found) == 0 && g.is("ignore-not-found") {
+	if len(found) == 0 && g.boolFlag("ignore-not-found") {
 		return utilerrors.NewAggregate(problems)
 	}
 	printer, err := g.format.Printer()
@@ -228,37 +228,37 @@ func (g *getter) printObjects(found []group, problems []error) error {
 		return err
 	}
 	if g.sortBy != "" && !g.single && len(objects) > 0 {
-		if objects, err = sortedAs(g, objects, objects); err != nil {
+		if objects, err = sortLikeObjects(g, objects, objects); err != nil {
 			return err
 		}
 	}
-	if err := printer.PrintObj(g.listed(objects, g.single), g.Stdout); err != nil {
+	if err := printer.PrintObj(g.objectOrList(objects, g.single), g.Stdout); err != nil {
 		problems = append(problems, err)
 	}
 	return utilerrors.NewAggregate(problems)
 }
 
 // objectOrList returns the only object if single is true, and otherwise a List of all objects.
-func (k *kubectl) listed(objects []api.Object, single bool) runtime.Object {
+func (k *kubectl) objectOrList(objects []api.Object, single bool) runtime.Object {
 	if single && len(objects) == 1 {
-		return k.content(objects[0])
+		return k.toUnstructured(objects[0])
 	}
 	list := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "v1", "kind": "List",
 		"metadata": map[string]any{"resourceVersion": ""}}, Items: []unstructured.Unstructured{}}
 	for _, obj := range objects {
-		list.Items = append(list.Items, *k.content(obj))
+		list.Items = append(list.Items, *k.toUnstructured(obj))
 	}
 	return list
 }
 
 // separatorWriter counts the bytes written and, when separate is set, inserts a blank line before the next write.
-type counted struct {
+type separatorWriter struct {
 	to       io.Writer
 	written  int
 	separate bool
 }
 
-func (c *counted) Write(p []byte) (int, error) {
+func (c *separatorWriter) Write(p []byte) (int, error) {
 	if c.separate && len(p) > 0 {
 		fmt.Fprintln(c.to)
 		c.separate = false

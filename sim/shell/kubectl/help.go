@@ -19,8 +19,8 @@ func (k *kubectl) printHelp() { io.WriteString(k.Stdout, k.command.Help()) }
 
 // runUnmodeled handles a bare kubectl and the commands that ksim does not implement, by printing either their help or
 // an error.
-func (k *kubectl) unmodelled(all usage.Commands, args []string) int {
-	word := all.Word(k.command, args)
+func (k *kubectl) runUnmodeled(all usage.Commands, args []string) int {
+	word := all.FirstOperand(k.command, args)
 	asked := slices.Contains(args, "-h") || slices.Contains(args, "--help")
 	switch {
 	case k.command == all.Root() && word >= 0:
@@ -28,12 +28,12 @@ func (k *kubectl) unmodelled(all usage.Commands, args []string) int {
 	case k.command == all.Root():
 		k.addFlags(all.Root())
 		if err := k.flags.Parse(args); err != nil {
-			return k.Failf(1, "error: %v\nSee 'kubectl --help' for usage.", flagProblem(err))
+			return k.Failf(1, "error: %v\nSee 'kubectl --help' for usage.", adaptFlagError(err))
 		}
 	case k.command.Path == "kubectl help":
 		k.command, _ = all.Find(args)
 	case k.command.Path != "kubectl options" && !asked:
-		return k.Failf(1, "error: %s is not modelled by ksim%s", k.command.Path, instead(k.command.Path))
+		return k.Failf(1, "error: %s is not modelled by ksim%s", k.command.Path, alternativeFor(k.command.Path))
 	}
 	k.printHelp()
 	return 0
@@ -41,18 +41,18 @@ func (k *kubectl) unmodelled(all usage.Commands, args []string) int {
 
 // reportFlagError prints a flag parsing error and returns the exit status. A flag that the real kubectl has is reported
 // as not modeled.
-func (k *kubectl) badFlag(err error) int {
+func (k *kubectl) reportFlagError(err error) int {
 	var missing *pflag.NotExistError
 	if errors.As(err, &missing) {
 		flag := k.command.Flag(missing.GetSpecifiedName())
-		if _, differs := releasesOf(k.verb, missing.GetSpecifiedName()); flag != nil && !differs {
+		if _, differs := findVersionedFlag(k.verb, missing.GetSpecifiedName()); flag != nil && !differs {
 			return k.Failf(1, "error: --%s of %s is not modelled by ksim", flag.Name, k.command.Path)
 		}
-		if name := missing.GetSpecifiedName(); k.command.Gains(name, k.minor()) {
+		if name := missing.GetSpecifiedName(); k.command.GainsFlag(name, k.clientMinor()) {
 			return k.Failf(1, "error: --%s of %s is not modelled by ksim", name, k.command.Path)
 		}
 	}
-	return k.Failf(1, "error: %v\nSee '%s --help' for usage.", flagProblem(err), k.command.Path)
+	return k.Failf(1, "error: %v\nSee '%s --help' for usage.", adaptFlagError(err), k.command.Path)
 }
 
 // needsSubcommand implements a command that only groups subcommands (cmdutil.DefaultSubCommandRun).
@@ -73,11 +73,11 @@ func suggestions(all usage.Commands, typed string) string {
 	text := ""
 	for line := range strings.Lines(all.Root().Help()) { // list suggestions in the order of the help text
 		words := strings.Fields(line)
-		if !strings.HasPrefix(line, "  ") || all.Below(all.Root(), words[0]) == nil {
+		if !strings.HasPrefix(line, "  ") || all.Subcommand(all.Root(), words[0]) == nil {
 			continue
 		}
-		if verb := words[0]; changes(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
-			slices.Contains(alsoCalled(verb), strings.ToLower(typed)) {
+		if verb := words[0]; editDistance(typed, verb) <= 2 || strings.HasPrefix(verb, strings.ToLower(typed)) ||
+			slices.Contains(suggestFor(verb), strings.ToLower(typed)) {
 			text += "\n\t" + verb
 		}
 	}
@@ -88,12 +88,12 @@ func suggestions(all usage.Commands, typed string) string {
 }
 
 // suggestFor returns the words for which a command is suggested (SuggestFor in pkg/cmd).
-func alsoCalled(verb string) []string {
+func suggestFor(verb string) []string {
 	return map[string][]string{"delete": {"rm"}, "get": {"list", "ps"}, "scale": {"resize"}}[verb]
 }
 
 // editDistance returns the Levenshtein distance between a and b.
-func changes(a, b string) int {
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -116,7 +116,7 @@ func changes(a, b string) int {
 }
 
 // alternativeFor returns a hint on what to use instead of an unmodeled command, or "".
-func instead(path string) string {
+func alternativeFor(path string) string {
 	return map[string]string{
 		"kubectl completion": ": the prompt already completes commands when you press Tab",
 		"kubectl kustomize":  ": build the kustomization elsewhere and use -f",

@@ -17,23 +17,23 @@ import (
 // Models kubectl version and cluster-info (pkg/cmd/version, pkg/cmd/clusterinfo, v0.36).
 
 // versionReport is the output of kubectl version.
-type versions struct {
+type versionReport struct {
 	ClientVersion    *version.Info `json:"clientVersion,omitempty"`
 	KustomizeVersion string        `json:"kustomizeVersion,omitempty"`
 	ServerVersion    *version.Info `json:"serverVersion,omitempty"`
 }
 
 func runVersion(k *kubectl, args []string) error {
-	format := k.text("output")
+	format := k.stringFlag("output")
 	switch {
 	case len(args) > 0:
 		return usagef("extra arguments: %v", args)
 	case format != "" && format != "yaml" && format != "json":
 		return usagef("--output must be 'yaml' or 'json'")
 	}
-	all := versions{ClientVersion: k.clientVersion(), KustomizeVersion: kustomizeVersion(k.minor())}
+	all := versionReport{ClientVersion: k.clientVersion(), KustomizeVersion: kustomizeVersion(k.clientMinor())}
 	var failure error
-	if !k.is("client") {
+	if !k.boolFlag("client") {
 		all.ServerVersion, failure = k.serverVersion()
 	}
 	switch format {
@@ -60,14 +60,14 @@ func runVersion(k *kubectl, args []string) error {
 
 // printVersions prints the versions in human-readable form. Before v1.28 it prints whole structs, unless --short is
 // given.
-func (k *kubectl) printVersions(all *versions) {
+func (k *kubectl) printVersions(all *versionReport) {
 	line := func(v *version.Info) string {
-		if k.minor() >= 28 || k.is("short") {
+		if k.clientMinor() >= 28 || k.boolFlag("short") {
 			return v.GitVersion
 		}
 		return fmt.Sprintf("%#v", *v)
 	}
-	if k.minor() >= 24 && k.minor() < 28 && !k.is("short") {
+	if k.clientMinor() >= 24 && k.clientMinor() < 28 && !k.boolFlag("short") {
 		k.Failf(0, "WARNING: This version information is deprecated and will be replaced with the output from kubectl "+
 			"version --short.  Use --output=yaml|json to get the full version.")
 	}
@@ -81,7 +81,7 @@ func (k *kubectl) printVersions(all *versions) {
 }
 
 func (k *kubectl) clientVersion() *version.Info {
-	return &version.Info{Major: "1", Minor: fmt.Sprint(k.minor()), GitVersion: k.own().Version(),
+	return &version.Info{Major: "1", Minor: fmt.Sprint(k.clientMinor()), GitVersion: k.clientRelease().Version(),
 		GitCommit: "$Format:%H$",
 		BuildDate: "1970-01-01T00:00:00Z", GoVersion: "go1.26.8", Compiler: "gc", Platform: "linux/amd64"}
 }
@@ -116,19 +116,19 @@ func kustomizeVersion(minor int) string {
 func (k *kubectl) warnOfSkew(server string) {
 	var minor int
 	_, err := fmt.Sscan(strings.TrimSuffix(server, "+"), &minor)
-	if err != nil || max(minor-k.minor(), k.minor()-minor) < 2 {
+	if err != nil || max(minor-k.clientMinor(), k.clientMinor()-minor) < 2 {
 		return
 	}
 	title := "Warning"
-	if k.minor() < 34 {
+	if k.clientMinor() < 34 {
 		title = "WARNING"
 	}
 	k.Failf(0, "%s: version difference between client (1.%d) and server (1.%d) exceeds the supported minor version skew "+
-		"of +/-1", title, k.minor(), minor)
+		"of +/-1", title, k.clientMinor(), minor)
 }
 
 func runClusterInfo(k *kubectl, _ []string) error {
-	namespace := k.text("namespace")
+	namespace := k.stringFlag("namespace")
 	if namespace == "" {
 		namespace = metav1.NamespaceSystem
 	}
@@ -136,7 +136,7 @@ func runClusterInfo(k *kubectl, _ []string) error {
 		LabelSelector: labels.SelectorFromSet(labels.Set{"kubernetes.io/cluster-service": "true"})})
 	if err == nil {
 		title := "Kubernetes control plane"
-		if k.minor() < 20 {
+		if k.clientMinor() < 20 {
 			title = "Kubernetes master"
 		}
 		k.Printf("%s is running at %s\n", title, k.server)

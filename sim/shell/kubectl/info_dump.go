@@ -50,11 +50,11 @@ func runDump(k *kubectl, _ []string) error {
 	if d.printer, err = format.Printer(); err != nil {
 		return err
 	}
-	d.directory = k.text("output-directory")
+	d.directory = k.stringFlag("output-directory")
 	if d.directory == "-" {
 		d.directory = ""
 	}
-	if _, err := d.list(api.Nodes, "", "nodes"); err != nil {
+	if _, err := d.dumpList(api.Nodes, "", "nodes"); err != nil {
 		return err
 	}
 	namespaces, err := d.namespaces()
@@ -62,7 +62,7 @@ func runDump(k *kubectl, _ []string) error {
 		return err
 	}
 	for _, namespace := range namespaces {
-		if err := d.namespace(namespace); err != nil {
+		if err := d.dumpNamespace(namespace); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ func runDump(k *kubectl, _ []string) error {
 }
 
 func (d *dumper) namespaces() ([]string, error) {
-	if !d.is("all-namespaces") {
+	if !d.boolFlag("all-namespaces") {
 		named, _ := d.flags.GetStringSlice("namespaces") // cannot fail: the command defines this flag
 		if len(named) == 0 {
 			named = []string{metav1.NamespaceSystem, d.kubectl.namespace}
@@ -92,7 +92,7 @@ func (d *dumper) namespaces() ([]string, error) {
 }
 
 // dumpList writes all objects of a resource to the given file and returns them.
-func (d *dumper) list(res *api.Resource, namespace, file string) ([]api.Object, error) {
+func (d *dumper) dumpList(res *api.Resource, namespace, file string) ([]api.Object, error) {
 	resp, err := d.do(&api.Request{Verb: api.List, Resource: res, Namespace: namespace})
 	if err != nil {
 		return nil, err
@@ -108,10 +108,10 @@ func (d *dumper) list(res *api.Resource, namespace, file string) ([]api.Object, 
 	if err := d.printer.PrintObj(list, text); err != nil {
 		return nil, err
 	}
-	return resp.Items, d.write(path.Join(namespace, file)+d.extension, text.Bytes())
+	return resp.Items, d.writeOutput(path.Join(namespace, file)+d.extension, text.Bytes())
 }
 
-func (d *dumper) write(file string, text []byte) error {
+func (d *dumper) writeOutput(file string, text []byte) error {
 	if d.directory == "" {
 		_, err := d.Stdout.Write(text)
 		return err
@@ -120,35 +120,35 @@ func (d *dumper) write(file string, text []byte) error {
 }
 
 // dumpNamespace writes the objects in a namespace and the logs of its containers.
-func (d *dumper) namespace(name string) error {
+func (d *dumper) dumpNamespace(name string) error {
 	for _, part := range [...]struct {
 		res  *api.Resource
 		file string
 	}{{api.Events, "events"}, {api.ReplicationControllers, "replication-controllers"}, {api.Services, "services"},
 		{api.DaemonSets, "daemonsets"}, {api.Deployments, "deployments"}, {api.ReplicaSets, "replicasets"}} {
-		if _, err := d.list(part.res, name, part.file); err != nil {
+		if _, err := d.dumpList(part.res, name, part.file); err != nil {
 			return err
 		}
 	}
-	pods, err := d.list(api.Pods, name, "pods")
+	pods, err := d.dumpList(api.Pods, name, "pods")
 	if err != nil {
 		return err
 	}
 	for _, pod := range podsOf(pods) {
 		text := &bytes.Buffer{}
 		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			d.log(text, pod, c.Name)
+			d.dumpLog(text, pod, c.Name)
 		}
-		if err := d.write(path.Join(name, pod.Name, "logs.txt"), text.Bytes()); err != nil {
+		if err := d.writeOutput(path.Join(name, pod.Name, "logs.txt"), text.Bytes()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *dumper) log(w io.Writer, pod *corev1.Pod, container string) {
+func (d *dumper) dumpLog(w io.Writer, pod *corev1.Pod, container string) {
 	fmt.Fprintf(w, "==== START logs for container %s of pod %s/%s ====\n", container, pod.Namespace, pod.Name)
-	if text, err := d.containerOf(pod, "log", container, url.Values{}); err != nil {
+	if text, err := d.containerRequest(pod, "log", container, url.Values{}); err != nil {
 		fmt.Fprintf(w, "Request log error: %v\n", err)
 	} else {
 		io.WriteString(w, text)

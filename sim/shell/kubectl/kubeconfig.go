@@ -51,31 +51,31 @@ type configUser struct {
 // readConfig loads the kubeconfig from --kubeconfig, the files in $KUBECONFIG, or ~/.kube/config. If no file exists,
 // the result is empty.
 func (k *kubectl) readConfig() (*kubeconfig, error) {
-	if path := k.text("kubeconfig"); path != "" {
-		return k.readFile(path, true)
+	if path := k.stringFlag("kubeconfig"); path != "" {
+		return k.readConfigFile(path, true)
 	}
 	names := strings.FieldsFunc(k.Env.Lookup("KUBECONFIG"), func(r rune) bool { return r == ':' })
 	switch len(names) {
 	case 0:
-		return k.readFile(program.Home+"/.kube/config", false)
+		return k.readConfigFile(program.Home+"/.kube/config", false)
 	case 1:
-		return k.readFile(names[0], false)
+		return k.readConfigFile(names[0], false)
 	}
 	merged := &kubeconfig{path: k.Env.Path(names[len(names)-1])}
 	for _, name := range names {
-		part, err := k.readFile(name, false)
+		part, err := k.readConfigFile(name, false)
 		if err != nil {
 			return nil, err
 		}
 		if k.Env.Machine.Disk().Exists(part.path) { // missing files are skipped
-			merged.add(part)
+			merged.merge(part)
 		}
 	}
 	return merged, nil
 }
 
 // readConfigFile loads one kubeconfig file. A missing file is an error only if must is true.
-func (k *kubectl) readFile(path string, must bool) (*kubeconfig, error) {
+func (k *kubectl) readConfigFile(path string, must bool) (*kubeconfig, error) {
 	config := &kubeconfig{path: k.Env.Path(path)}
 	if config.path == "/dev/null" {
 		return config, nil
@@ -95,7 +95,7 @@ func (k *kubectl) readFile(path string, must bool) (*kubeconfig, error) {
 
 // merge adds another file to the merged kubeconfig. For duplicate entries the first file wins, and new entries are
 // written to the first file.
-func (c *kubeconfig) add(part *kubeconfig) {
+func (c *kubeconfig) merge(part *kubeconfig) {
 	if len(c.parts) == 0 {
 		c.path = part.path
 	}
@@ -103,13 +103,13 @@ func (c *kubeconfig) add(part *kubeconfig) {
 	if c.CurrentContext == "" {
 		c.CurrentContext = part.CurrentContext
 	}
-	c.Clusters = missing(c.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
-	c.Contexts = missing(c.Contexts, part.Contexts, func(e configContext) string { return e.Name })
-	c.Users = missing(c.Users, part.Users, func(e configUser) string { return e.Name })
+	c.Clusters = appendMissing(c.Clusters, part.Clusters, func(e configCluster) string { return e.Name })
+	c.Contexts = appendMissing(c.Contexts, part.Contexts, func(e configContext) string { return e.Name })
+	c.Users = appendMissing(c.Users, part.Users, func(e configUser) string { return e.Name })
 }
 
 // appendMissing appends the entries of from whose names do not occur in to.
-func missing[T any](to, from []T, name func(T) string) []T {
+func appendMissing[T any](to, from []T, name func(T) string) []T {
 	for _, entry := range from {
 		if !slices.ContainsFunc(to, func(e T) bool { return name(e) == name(entry) }) {
 			to = append(to, entry)
@@ -120,7 +120,7 @@ func missing[T any](to, from []T, name func(T) string) []T {
 
 // entriesForFile returns the entries to write back to one file of a merged kubeconfig: those it already has and, for
 // the first file, any new ones.
-func ofPart[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubeconfig) []T, name func(T) string) []T {
+func entriesForFile[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubeconfig) []T, name func(T) string) []T {
 	var own []T
 	for _, entry := range all {
 		has := func(p *kubeconfig) bool {
@@ -138,7 +138,7 @@ func ofPart[T any](all []T, c *kubeconfig, part *kubeconfig, entries func(*kubec
 }
 
 // resolvedContext holds the server, credentials and namespace that a kubeconfig context selects.
-type endpoint struct {
+type resolvedContext struct {
 	server, user, namespace, authority string
 	groups                             []string // the user's groups, from the client certificate
 	certificateFile                    string
@@ -152,8 +152,8 @@ func invalidConfig(format string, args ...any) error {
 }
 
 // resolve looks up the server, user and namespace. Empty arguments default to the current context's values.
-func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
-	at, named := endpoint{namespace: metav1.NamespaceDefault}, user
+func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, error) {
+	at, named := resolvedContext{namespace: metav1.NamespaceDefault}, user
 	name := context
 	if name == "" {
 		name = c.CurrentContext
@@ -173,7 +173,7 @@ func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 			user = found.Context.User
 		}
 	}
-	at.user = anonymous
+	at.user = anonymousUser
 	for _, candidate := range c.Users {
 		if candidate.Name == user {
 			at.user = user
@@ -205,13 +205,13 @@ func (c *kubeconfig) resolve(context, cluster, user string) (endpoint, error) {
 // inCluster applies the in-cluster configuration if kubectl runs in a pod without a kubeconfig (inClusterClientConfig
 // in clientcmd). It targets the kubernetes Service and returns the identity of the pod's ServiceAccount, or nil if it
 // does not apply. Simulated pod tokens are unsigned, so the token's subject is trusted.
-func (k *kubectl) inCluster(at *endpoint) *api.Impersonation {
+func (k *kubectl) inCluster(at *resolvedContext) *api.Impersonation {
 	read := func(name string) string {
 		text, _ := k.Env.Machine.Disk().ReadFile(k.Env.Path("/var/run/secrets/kubernetes.io/serviceaccount/" + name))
 		return string(text) // empty if the pod does not mount its token
 	}
 	host := k.Env.Lookup("KUBERNETES_SERVICE_HOST")
-	if at.server != "" || host == "" || k.text("server") != "" {
+	if at.server != "" || host == "" || k.stringFlag("server") != "" {
 		return nil
 	}
 	var claims struct {
@@ -229,7 +229,7 @@ func (k *kubectl) inCluster(at *endpoint) *api.Impersonation {
 }
 
 // anonymousUser is the user name of requests without credentials.
-const anonymous = "system:anonymous"
+const anonymousUser = "system:anonymous"
 
 // checkUser returns an error if --user names a user that the kubeconfig lacks. A missing user that only a context
 // refers to is allowed, and leaves kubectl without credentials.
@@ -250,7 +250,7 @@ func (c *kubeconfig) context(name string) *configContext {
 }
 
 // writeConfig saves a kubeconfig. For a merged one, it writes each entry to the file it came from.
-func (k *kubectl) write(c *kubeconfig) error {
+func (k *kubectl) writeConfig(c *kubeconfig) error {
 	current := slices.IndexFunc(c.parts, func(p *kubeconfig) bool { return p.CurrentContext != "" })
 	var changed []*kubeconfig
 	for i, part := range c.parts {
@@ -258,23 +258,23 @@ func (k *kubectl) write(c *kubeconfig) error {
 		if i == max(current, 0) {
 			next.CurrentContext = c.CurrentContext
 		}
-		next.Clusters = ofPart(c.Clusters, c, part, func(p *kubeconfig) []configCluster { return p.Clusters },
+		next.Clusters = entriesForFile(c.Clusters, c, part, func(p *kubeconfig) []configCluster { return p.Clusters },
 			func(e configCluster) string { return e.Name })
-		next.Contexts = ofPart(c.Contexts, c, part, func(p *kubeconfig) []configContext { return p.Contexts },
+		next.Contexts = entriesForFile(c.Contexts, c, part, func(p *kubeconfig) []configContext { return p.Contexts },
 			func(e configContext) string { return e.Name })
-		next.Users = ofPart(c.Users, c, part, func(p *kubeconfig) []configUser { return p.Users },
+		next.Users = entriesForFile(c.Users, c, part, func(p *kubeconfig) []configUser { return p.Users },
 			func(e configUser) string { return e.Name })
 		changed = append(changed, next)
 	}
 	for _, part := range changed {
-		if err := k.write(part); err != nil {
+		if err := k.writeConfig(part); err != nil {
 			return err
 		}
 	}
 	if len(c.parts) > 0 {
 		return nil
 	}
-	text, err := yaml.Marshal(c.full())
+	text, err := yaml.Marshal(c.toManifest())
 	if err != nil {
 		return err
 	}
@@ -285,16 +285,16 @@ func (k *kubectl) write(c *kubeconfig) error {
 }
 
 // toJSONMap converts a value to its generic JSON representation.
-func plain(value any) map[string]any {
+func toJSONMap(value any) map[string]any {
 	var fields map[string]any
-	if err := json.Unmarshal(encode(value), &fields); err != nil {
+	if err := json.Unmarshal(mustMarshal(value), &fields); err != nil {
 		panic(err) // cannot fail: the value is a JSON object
 	}
 	return fields
 }
 
 // toManifest returns the content of the kubeconfig file, including apiVersion and kind.
-func (c *kubeconfig) full() map[string]any {
+func (c *kubeconfig) toManifest() map[string]any {
 	return map[string]any{"apiVersion": "v1", "kind": "Config", "clusters": c.Clusters, "contexts": c.Contexts,
 		"current-context": c.CurrentContext, "users": c.Users}
 }

@@ -21,28 +21,28 @@ import (
 // kubectl is the state of one invocation of the kubectl command.
 type kubectl struct {
 	*program.Call
-	proc      *sim.Proc // the Proc of kubectl's own process, not the shell's
-	process   *hardware.Process
-	client    api.Client
-	server    string // the API server URL
-	user      string
-	flags     *pflag.FlagSet
-	command   *usage.Command
-	verb      string // the command path without "kubectl", such as "create deployment"
-	namespace string
-	timeout   time.Duration   // the value of --request-timeout; 0 means none
-	refusal   error           // if not nil, the TLS error with which every request fails
-	advice    program.Advice  // advice to print after the error message
-	status    int             // the exit status if the command returns no error
-	program   *api.Release    // kubectl's own release; use clientRelease to read it
-	served    *api.Release    // the server's release; use serverRelease to read it
-	cause     string          // with --record, the command line to store as the change cause
-	made      []*api.Resource // the resources defined by CustomResourceDefinitions, once fetched
-	versions  []*api.Mapping  // the API versions that the arguments name explicitly
-	asked     bool
-	mapped    bool // the command has looked up a resource type, which requires discovery
-	told      bool // the outcome of discovery has been recorded
-	warned    map[string]bool
+	proc               *sim.Proc // the Proc of kubectl's own process, not the shell's
+	process            *hardware.Process
+	client             api.Client
+	server             string // the API server URL
+	user               string
+	flags              *pflag.FlagSet
+	command            *usage.Command
+	verb               string // the command path without "kubectl", such as "create deployment"
+	namespace          string
+	timeout            time.Duration   // the value of --request-timeout; 0 means none
+	tlsError           error           // if not nil, the TLS error with which every request fails
+	advice             program.Advice  // advice to print after the error message
+	status             int             // the exit status if the command returns no error
+	knownClientRelease *api.Release    // kubectl's own release; use clientRelease to read it
+	knownServerRelease *api.Release    // the server's release; use serverRelease to read it
+	recordedCommand    string          // with --record, the command line to store as the change cause
+	crdResources       []*api.Resource // the resources defined by CustomResourceDefinitions, once fetched
+	requestedVersions  []*api.Mapping  // the API versions that the arguments name explicitly
+	crdsFetched        bool
+	usesDiscovery      bool // the command has looked up a resource type, which requires discovery
+	discoveryDone      bool // the outcome of discovery has been recorded
+	warned             map[string]bool
 }
 
 // Program returns the kubectl command.
@@ -52,7 +52,7 @@ func Program() *program.Program {
 		Usage: "kubectl VERB ...",
 		Help:  "control the cluster through its API",
 		Run: func(c *program.Call) int {
-			return c.External("kubectl", func(p *hardware.Process, proc *sim.Proc) int { return runKubectl(c, p, proc) })
+			return c.RunAsProcess("kubectl", func(p *hardware.Process, proc *sim.Proc) int { return runKubectl(c, p, proc) })
 		},
 	}
 }
@@ -60,42 +60,42 @@ func Program() *program.Program {
 // Check validates a kubectl command line before it runs, reporting unknown and unmodeled commands. args[0] is the
 // program name.
 func Check(args []string) []program.Issue {
-	all := usage.Read()
-	i := all.Word(all.Root(), args[1:]) + 1
+	all := usage.LoadCommands()
+	i := all.FirstOperand(all.Root(), args[1:]) + 1
 	if i == 0 || args[i] == "help" || args[i] == "options" || slices.Contains(Verbs(), args[i]) {
 		return nil
 	}
-	if all.Below(all.Root(), args[i]) != nil {
+	if all.Subcommand(all.Root(), args[i]) != nil {
 		return []program.Issue{
 			{Arg: i, Message: fmt.Sprintf("kubectl %s is not modelled; there are: %s", args[i], strings.Join(Verbs(), ", "))},
 		}
 	}
 	return []program.Issue{
 		{Arg: i, Message: fmt.Sprintf("unknown command %q for \"kubectl\"%s; there are: %s", args[i],
-			program.Nearest(args[i], Verbs()), strings.Join(Verbs(), ", "))},
+			program.DidYouMean(args[i], Verbs()), strings.Join(Verbs(), ", "))},
 	}
 }
 
 // startupDelay is the time that kubectl takes to start. Commands that contact no server were measured at 0.11s to
 // 0.16s.
-const startTime = 120 * time.Millisecond
+const startupDelay = 120 * time.Millisecond
 
 func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
-	proc.Sleep(startTime)
+	proc.Sleep(startupDelay)
 	k := &kubectl{Call: c, proc: proc, process: p, flags: pflag.NewFlagSet("kubectl", pflag.ContinueOnError)}
-	all := usage.Read()
+	all := usage.LoadCommands()
 	var args []string
 	k.command, args = all.Find(c.Args[1:])
-	run, words := actionOf(k.command)
+	run, words := implementationOf(k.command)
 	if run == nil {
-		return k.unmodelled(all, args)
+		return k.runUnmodeled(all, args)
 	}
 	k.verb = strings.TrimPrefix(k.command.Path, "kubectl ")
 	k.addFlags(all.Root())
-	if err := k.parse(args); err != nil {
-		return k.badFlag(err)
+	if err := k.parseFlags(args); err != nil {
+		return k.reportFlagError(err)
 	}
-	if k.is("help") {
+	if k.boolFlag("help") {
 		k.printHelp()
 		return 0
 	}
@@ -105,14 +105,14 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		}
 	}
 	var err error
-	if !asksNobody(k.verb) {
+	if !isOfflineCommand(k.verb) {
 		err = k.connect()
 	}
 	if err == nil {
 		err = run(k, append(words, k.flags.Args()...))
 	}
 	if err != nil {
-		k.status = k.report(err)
+		k.status = k.reportError(err)
 	}
 	k.Advise(k.advice)
 	return k.status

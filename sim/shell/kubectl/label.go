@@ -27,15 +27,15 @@ type tagger struct {
 	single  bool
 }
 
-func (k *kubectl) tag(args []string, what string) error {
+func (k *kubectl) runLabelOrAnnotate(args []string, what string) error {
 	t := &tagger{kubectl: k, what: what, set: map[string]string{}}
 	var err error
 	if t.dry, err = k.dryRun(); err != nil {
 		return err
 	}
-	resources, pairs, err := pairsOf(args, what)
+	resources, pairs, err := splitResourcesAndPairs(args, what)
 	if err == nil {
-		err = t.parse(pairs)
+		err = t.parsePairs(pairs)
 	}
 	if err == nil {
 		err = t.validate(resources)
@@ -45,15 +45,15 @@ func (k *kubectl) tag(args []string, what string) error {
 	}
 	files, _ := t.flags.GetStringSlice("filename") // cannot fail: the command defines this flag
 	t.single = len(resources) == 2 || len(files) == 1 || len(resources) == 1 && strings.Contains(resources[0], "/")
-	if !t.single && k.has("resource-version") {
+	if !t.single && k.hasFlag("resource-version") {
 		return errors.New("--resource-version may only be used with a single resource")
 	}
-	_, err = k.visit(resources, false, t.change)
+	_, err = k.visit(resources, false, t.update)
 	return err
 }
 
 // parsePairs parses the KEY=VALUE and KEY- arguments.
-func (t *tagger) parse(pairs []string) error {
+func (t *tagger) parsePairs(pairs []string) error {
 	for _, pair := range pairs {
 		key, value, sets := strings.Cut(pair, "=")
 		switch {
@@ -86,39 +86,39 @@ func (t *tagger) parse(pairs []string) error {
 }
 
 func (t *tagger) validate(resources []string) error {
-	switch files := t.has("filename"); {
-	case t.is("list") && t.has("output"):
+	switch files := t.hasFlag("filename"); {
+	case t.boolFlag("list") && t.hasFlag("output"):
 		return errors.New("--list and --output may not be specified together")
-	case t.is("all") && t.has("selector"):
+	case t.boolFlag("all") && t.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case t.is("all") && t.has("field-selector"):
+	case t.boolFlag("all") && t.hasFlag("field-selector"):
 		return errors.New("cannot set --all and --field-selector at the same time")
-	case t.is("local") && t.dry == dryServer:
+	case t.boolFlag("local") && t.dry == dryServer:
 		return errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
-	case t.is("local") && len(resources) > 0:
+	case t.boolFlag("local") && len(resources) > 0:
 		return errors.New("can only use local files by -f pod.yaml or --filename=pod.json when --local=true is set")
-	case t.is("local") && !files:
+	case t.boolFlag("local") && !files:
 		return errors.New("one or more files must be specified as -f pod.yaml or --filename=pod.json")
 	case len(resources) == 0 && !files:
 		return errors.New("one or more resources must be specified as <resource> <name> or <resource>/<name>")
-	case len(t.set) == 0 && len(t.removed) == 0 && !t.is("list"):
+	case len(t.set) == 0 && len(t.removed) == 0 && !t.boolFlag("list"):
 		return fmt.Errorf("at least one %s update is required", t.what)
 	}
 	return nil
 }
 
 // update sets and removes the labels or annotations of one object.
-func (t *tagger) change(at *info) error {
+func (t *tagger) update(at *resourceInfo) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	now := maps.Clone(next.GetLabels())
 	if t.what == "annotation" {
 		now = maps.Clone(next.GetAnnotations())
 	}
-	if t.is("list") {
-		t.list(at, now)
+	if t.boolFlag("list") {
+		t.printPairs(at, now)
 		return nil
 	}
-	if !t.is("overwrite") {
+	if !t.boolFlag("overwrite") {
 		if err := t.refuseOverwriting(now); err != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func (t *tagger) change(at *info) error {
 	for _, key := range t.removed {
 		_, found := now[key]
 		gone = gone || found
-		if !found && t.what == "label" && t.dry != dryClient && !t.is("local") {
+		if !found && t.what == "label" && t.dry != dryClient && !t.boolFlag("local") {
 			t.Printf("label %q not found.\n", key)
 		}
 		delete(now, key)
@@ -146,11 +146,11 @@ func (t *tagger) change(at *info) error {
 		next.SetAnnotations(now)
 	}
 	t.record(next)
-	return t.send(at, next, t.done(added, gone))
+	return t.send(at, next, t.operation(added, gone))
 }
 
 // operation returns the word to print for an updated object, such as "labeled".
-func (t *tagger) done(added, gone bool) string {
+func (t *tagger) operation(added, gone bool) string {
 	switch {
 	case t.what == "annotation":
 		return "annotated"
@@ -164,11 +164,11 @@ func (t *tagger) done(added, gone bool) string {
 	return "not labeled"
 }
 
-func (t *tagger) send(at *info, next api.Object, done string) error {
-	if t.dry == dryClient || t.is("local") || done == "not labeled" {
-		return t.say(next, done, t.dry)
+func (t *tagger) send(at *resourceInfo, next api.Object, done string) error {
+	if t.dry == dryClient || t.boolFlag("local") || done == "not labeled" {
+		return t.printResult(next, done, t.dry)
 	}
-	if version := t.text("resource-version"); version != "" {
+	if version := t.stringFlag("resource-version"); version != "" {
 		next.SetResourceVersion(version)
 	}
 	patch, err := jsonpatch.CreateMergePatch(encodeJSON(at.object), encodeJSON(next))
@@ -179,7 +179,7 @@ func (t *tagger) send(at *info, next api.Object, done string) error {
 	if err != nil {
 		return err
 	}
-	return t.say(sent, done, t.dry)
+	return t.printResult(sent, done, t.dry)
 }
 
 // refuseOverwriting returns an error if a key already has a different value.
@@ -201,7 +201,7 @@ func (t *tagger) refuseOverwriting(now map[string]string) error {
 	return utilerrors.NewAggregate(problems)
 }
 
-func (t *tagger) list(at *info, now map[string]string) {
+func (t *tagger) printPairs(at *resourceInfo, now map[string]string) {
 	indent := ""
 	if !t.single {
 		indent = " "
@@ -218,29 +218,29 @@ const changeCause = "kubernetes.io/change-cause"
 // record stores the command line in the object's change-cause annotation if --record is set (cli-runtime
 // pkg/genericclioptions/record_flags.go, v0.36).
 func (k *kubectl) record(obj api.Object) {
-	if k.cause == "" {
+	if k.recordedCommand == "" {
 		return
 	}
 	annotations := maps.Clone(obj.GetAnnotations())
 	if annotations == nil {
 		annotations = map[string]string{}
 	}
-	annotations[changeCause] = k.cause
+	annotations[changeCause] = k.recordedCommand
 	obj.SetAnnotations(annotations)
 }
 
 // recordIn is like record, for an object read from a file.
 func (k *kubectl) recordIn(d *document) {
-	if k.cause != "" {
+	if k.recordedCommand != "" {
 		k.record(d.object)
-		annotationsIn(d.raw)[changeCause] = k.cause
+		ensureAnnotations(d.raw)[changeCause] = k.recordedCommand
 	}
 }
 
 // recordAfter is like record, but patches an object that has already been changed. Errors are ignored.
-func (k *kubectl) recordAfter(at *info, dry dryRun) {
-	if k.cause != "" && dry == dryNone {
-		patch := encode(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.cause}}})
+func (k *kubectl) recordAfter(at *resourceInfo, dry dryRun) {
+	if k.recordedCommand != "" && dry == dryNone {
+		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.recordedCommand}}})
 		_, _ = k.patch(at, types.MergePatchType, patch, dry)
 	}
 }

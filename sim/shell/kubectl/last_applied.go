@@ -11,12 +11,12 @@ import (
 // Models the last-applied-configuration annotation (pkg/util/apply.go, v0.36).
 
 // prepareWithAnnotation stores the document in its own last-applied annotation and sets modified to the result.
-func (d *document) remember() error {
+func (d *document) prepareWithAnnotation() error {
 	raw, config, err := d.annotated()
 	if err != nil {
 		return err
 	}
-	if d.modified, err = compact(raw); err != nil {
+	if d.modified, err = marshalUnescaped(raw); err != nil {
 		return err
 	}
 	setLastApplied(d.object, config)
@@ -25,7 +25,7 @@ func (d *document) remember() error {
 
 // prepareWithoutAnnotation sets modified to the document without a last-applied annotation, so that a patch leaves the
 // annotation unchanged.
-func (d *document) forget() error {
+func (d *document) prepareWithoutAnnotation() error {
 	_, config, err := d.annotated()
 	d.modified = []byte(config)
 	return err
@@ -33,7 +33,7 @@ func (d *document) forget() error {
 
 // annotated returns a copy of the document with the last-applied annotation set, and the annotation's value.
 func (d *document) annotated() (raw map[string]any, config string, err error) {
-	text, err := compact(d.raw)
+	text, err := marshalUnescaped(d.raw)
 	if err != nil {
 		return nil, "", err
 	}
@@ -46,15 +46,15 @@ func (d *document) annotated() (raw map[string]any, config string, err error) {
 
 // annotate stores an object's own JSON in its last-applied annotation and returns that JSON.
 func annotate(raw map[string]any) (config string, err error) {
-	annotations := annotationsIn(raw)
-	delete(annotations, lastApplied)
-	text, err := compact(raw)
-	annotations[lastApplied] = string(text)
+	annotations := ensureAnnotations(raw)
+	delete(annotations, lastAppliedAnnotation)
+	text, err := marshalUnescaped(raw)
+	annotations[lastAppliedAnnotation] = string(text)
 	return string(text), err
 }
 
 // ensureAnnotations returns the annotations map of an unstructured object, creating it if necessary.
-func annotationsIn(raw map[string]any) map[string]any {
+func ensureAnnotations(raw map[string]any) map[string]any {
 	meta, _ := raw["metadata"].(map[string]any)
 	if meta == nil {
 		meta = map[string]any{}
@@ -73,7 +73,7 @@ func setLastApplied(obj api.Object, config string) {
 	for key, value := range obj.GetAnnotations() { // any order: the entries are copied to another map
 		annotations[key] = value
 	}
-	annotations[lastApplied] = config
+	annotations[lastAppliedAnnotation] = config
 	obj.SetAnnotations(annotations)
 }
 
@@ -81,10 +81,10 @@ func setLastApplied(obj api.Object, config string) {
 func saveConfig(obj api.Object) {
 	written := obj.DeepCopyObject().(api.Object)
 	written.GetObjectKind().SetGroupVersionKind(api.ResourceOf(obj).GVK)
-	setLastApplied(obj, string(encode(written))+"\n")
+	setLastApplied(obj, string(mustMarshal(written))+"\n")
 }
 
-func compact(value any) ([]byte, error) {
+func marshalUnescaped(value any) ([]byte, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
@@ -93,7 +93,7 @@ func compact(value any) ([]byte, error) {
 }
 
 // String formats the object as error messages do, like Info in cli-runtime pkg/resource.
-func (at *info) String() string {
+func (at *resourceInfo) String() string {
 	gvk := at.resource.GVK
 	return fmt.Sprintf("Resource: %q, GroupVersionKind: %q\nName: %q, Namespace: %q",
 		gvk.GroupVersion().WithResource(at.resource.Plural), gvk, at.name, at.namespace)

@@ -22,7 +22,7 @@ const logsUsage = "expected 'logs [-f] [-p] (POD | TYPE/NAME) [-c CONTAINER]'.\n
 	"POD or TYPE/NAME is a required argument for the logs command"
 
 func runLogs(k *kubectl, args []string) error {
-	selector := k.text("selector")
+	selector := k.stringFlag("selector")
 	switch {
 	case len(args) == 0 && selector == "", len(args) > 2:
 		return helpf("logs", "%s", logsUsage)
@@ -30,10 +30,10 @@ func runLogs(k *kubectl, args []string) error {
 		return helpf("logs", "only a selector (-l) or a POD name is allowed")
 	case len(args) == 2 && k.flags.Changed("container"):
 		return usagef("only one of -c or an inline [CONTAINER] arg is allowed")
-	case k.is("all-containers") && (k.flags.Changed("container") || len(args) == 2):
-		return usagef("--all-containers=true should not be specified with container name %s", k.text("container"))
+	case k.boolFlag("all-containers") && (k.flags.Changed("container") || len(args) == 2):
+		return usagef("--all-containers=true should not be specified with container name %s", k.stringFlag("container"))
 	}
-	container := k.text("container")
+	container := k.stringFlag("container")
 	if len(args) == 2 {
 		container = args[1]
 	}
@@ -44,7 +44,7 @@ func runLogs(k *kubectl, args []string) error {
 	var streams []*logStream
 	for _, pod := range pods {
 		names := []string{container}
-		if k.is("all-containers") {
+		if k.boolFlag("all-containers") {
 			names = containerNames(pod)
 		} else if names[0], err = k.chooseContainer(pod, container); err != nil {
 			return err
@@ -54,24 +54,24 @@ func runLogs(k *kubectl, args []string) error {
 		}
 	}
 	most, _ := k.flags.GetInt("max-log-requests") // cannot fail: the command defines this flag
-	if k.is("follow") && len(streams) > max(most, 1) {
+	if k.boolFlag("follow") && len(streams) > max(most, 1) {
 		return fmt.Errorf("you are attempting to follow %d log streams, but maximum allowed concurrency is %d, use "+
 			"--max-log-requests to increase the limit", len(streams), most)
 	}
 	for _, s := range streams {
-		if err := k.tolerated(s.begin()); err != nil {
+		if err := k.ignoreIfRequested(s.printInitial()); err != nil {
 			return err
 		}
 	}
-	if !k.is("follow") {
+	if !k.boolFlag("follow") {
 		return nil
 	}
 	return k.followLogs(streams)
 }
 
 // ignoreIfRequested prints err and returns nil if --ignore-errors is set. Otherwise it returns err.
-func (k *kubectl) tolerated(err error) error {
-	if err == nil || !k.is("ignore-errors") {
+func (k *kubectl) ignoreIfRequested(err error) error {
+	if err == nil || !k.boolFlag("ignore-errors") {
 		return err
 	}
 	k.Printf("error: %v\n", err)
@@ -91,7 +91,7 @@ func (k *kubectl) logPods(args []string, selector string) ([]*corev1.Pod, error)
 		}
 		return podsOf(found), err
 	}
-	return k.podsNamed(args[0], k.is("all-pods"))
+	return k.podsNamed(args[0], k.boolFlag("all-pods"))
 }
 
 func podsOf(objects []api.Object) []*corev1.Pod {
@@ -104,9 +104,9 @@ func podsOf(objects []api.Object) []*corev1.Pod {
 
 // objectNamed fetches the object TYPE/NAME, or the pod if name has no type.
 func (k *kubectl) objectNamed(name string) (api.Object, error) {
-	t := target{resource: api.Pods, name: name}
+	t := resourceTarget{resource: api.Pods, name: name}
 	if strings.Contains(name, "/") {
-		list, err := k.targets([]string{name})
+		list, err := k.parseTargets([]string{name})
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +144,7 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 	if pod, ok := obj.(*corev1.Pod); ok {
 		return []*corev1.Pod{pod}, nil
 	}
-	content := k.content(obj)
+	content := k.toUnstructured(obj)
 	selector := selectorOf(content.Object)
 	if selector == nil {
 		what := "attach to" // the wording of kubectl's AttachablePodForObjectFn
@@ -249,13 +249,13 @@ func (k *kubectl) chooseContainer(pod *corev1.Pod, name string) (string, error) 
 func (k *kubectl) logOptions() (url.Values, error) {
 	options := url.Values{}
 	tail, _ := k.flags.GetInt64("tail") // cannot fail: the command defines this flag
-	if tail < 0 && k.text("selector") != "" && !k.flags.Changed("tail") {
+	if tail < 0 && k.stringFlag("selector") != "" && !k.flags.Changed("tail") {
 		tail = 10
 	}
 	limit, _ := k.flags.GetInt64("limit-bytes") // cannot fail: the command defines this flag
 	since, _ := k.flags.GetDuration("since")    // cannot fail: the command defines this flag
 	switch {
-	case k.has("since-time") && since != 0:
+	case k.hasFlag("since-time") && since != 0:
 		return nil, errors.New("at most one of `sinceTime` or `sinceSeconds` may be specified")
 	case limit < 0:
 		return nil, errors.New("--limit-bytes must be greater than 0")
@@ -273,7 +273,7 @@ func (k *kubectl) logOptions() (url.Values, error) {
 	if since > 0 {
 		options.Set("sinceSeconds", strconv.Itoa(int(since.Round(time.Second)/time.Second)))
 	}
-	if text := k.text("since-time"); text != "" {
+	if text := k.stringFlag("since-time"); text != "" {
 		at, err := time.Parse(time.RFC3339, text)
 		if err != nil {
 			return nil, err
@@ -281,7 +281,7 @@ func (k *kubectl) logOptions() (url.Values, error) {
 		options.Set("sinceTime", at.UTC().Format(time.RFC3339))
 	}
 	for _, flag := range [...]string{"previous", "timestamps"} {
-		if k.is(flag) {
+		if k.boolFlag(flag) {
 			options.Set(flag, "true")
 		}
 	}
@@ -290,7 +290,7 @@ func (k *kubectl) logOptions() (url.Values, error) {
 
 // containerRequest calls a pod subresource such as log or exec, which the API server proxies to the kubelet, and
 // returns the response body.
-func (k *kubectl) containerOf(pod *corev1.Pod, action, name string, options url.Values) (string, error) {
+func (k *kubectl) containerRequest(pod *corev1.Pod, action, name string, options url.Values) (string, error) {
 	resp, err := k.do(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: action, Namespace: pod.Namespace,
 		Name: pod.Name, Path: name + "?" + options.Encode()})
 	if err != nil {

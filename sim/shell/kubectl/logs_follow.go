@@ -22,38 +22,38 @@ type logStream struct {
 	*kubectl
 	pod       *corev1.Pod
 	container string
-	last      containerd.LogPart
+	last      containerd.LogChunk
 }
 
 // printInitial prints the part of the log that the flags select.
-func (s *logStream) begin() error {
+func (s *logStream) printInitial() error {
 	options, err := s.logOptions()
 	if err != nil {
 		return err
 	}
-	if s.is("follow") {
-		return s.next(options)
+	if s.boolFlag("follow") {
+		return s.printNext(options)
 	}
-	text, err := s.containerOf(s.pod, "log", s.container, options)
+	text, err := s.containerRequest(s.pod, "log", s.container, options)
 	s.write(text)
 	return err
 }
 
 // printNext waits for the next part of the log and prints it.
-func (s *logStream) next(options url.Values) error {
+func (s *logStream) printNext(options url.Values) error {
 	options.Set("follow", "true")
-	text, err := s.containerOf(s.pod, "log", s.container, options)
+	text, err := s.containerRequest(s.pod, "log", s.container, options)
 	if err != nil {
 		return err
 	}
-	s.last = containerd.LogPart{}
+	s.last = containerd.LogChunk{}
 	err = json.Unmarshal([]byte(text), &s.last)
 	s.write(s.last.Text)
 	return err
 }
 
 func (s *logStream) write(text string) {
-	if !s.is("prefix") && !s.is("all-pods") {
+	if !s.boolFlag("prefix") && !s.boolFlag("all-pods") {
 		s.Printf("%s", text)
 		return
 	}
@@ -63,17 +63,17 @@ func (s *logStream) write(text string) {
 }
 
 // follow prints new log output until the container exits, the output is closed or the deadline passes.
-func (s *logStream) follow(out *unread, deadline sim.Time) error {
+func (s *logStream) follow(out *closeDetectingWriter, deadline sim.Time) error {
 	for !s.last.Ended && !out.closed && s.proc.Now() < deadline {
 		options := url.Values{"run": {s.last.Run}, "seen": {strconv.Itoa(s.last.Seen)}}
-		if s.is("timestamps") {
+		if s.boolFlag("timestamps") {
 			options.Set("timestamps", "true")
 		}
-		err := s.next(options)
+		err := s.printNext(options)
 		if api.IsNotFound(err) { // the pod was deleted between two requests, which ends the log
 			return nil
 		}
-		if err = s.tolerated(err); err != nil {
+		if err = s.ignoreIfRequested(err); err != nil {
 			return err
 		}
 	}
@@ -83,8 +83,8 @@ func (s *logStream) follow(out *unread, deadline sim.Time) error {
 // followLogs follows several logs concurrently until all containers exit, the output is closed, or the kubelet ends the
 // response.
 func (k *kubectl) followLogs(streams []*logStream) error {
-	deadline := min(k.within(k.timeout), k.proc.Now().Add(kubeletWriteTimeout))
-	out := &unread{to: k.Stdout}
+	deadline := min(k.deadlineAfter(k.timeout), k.proc.Now().Add(kubeletWriteTimeout))
+	out := &closeDetectingWriter{to: k.Stdout}
 	k.Stdout = out
 	ended := make([]*sim.Future[struct{}], len(streams))
 	for i, s := range streams {

@@ -19,12 +19,12 @@ import (
 
 // stringFlag returns the value of a string flag.
 
-func (k *kubectl) text(flag string) string {
+func (k *kubectl) stringFlag(flag string) string {
 	value, _ := k.flags.GetString(flag) // an undefined flag yields ""
 	return value
 }
 
-func (k *kubectl) is(flag string) bool {
+func (k *kubectl) boolFlag(flag string) bool {
 	value, _ := k.flags.GetBool(flag) // an undefined flag yields false
 	return value
 }
@@ -35,13 +35,13 @@ func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
 	var byLabel labels.Selector
 	var byField fields.Selector
 	var err error
-	if text := k.text("selector"); text != "" {
+	if text := k.stringFlag("selector"); text != "" {
 		if byLabel, err = labels.Parse(text); err != nil {
 			return nil, nil, apierrors.NewBadRequest(err.Error())
 		}
 	}
-	if k.flags.Lookup("field-selector") != nil && k.text("field-selector") != "" {
-		if byField, err = fields.ParseSelector(k.text("field-selector")); err != nil {
+	if k.flags.Lookup("field-selector") != nil && k.stringFlag("field-selector") != "" {
+		if byField, err = fields.ParseSelector(k.stringFlag("field-selector")); err != nil {
 			return nil, nil, apierrors.NewBadRequest(err.Error())
 		}
 	}
@@ -49,39 +49,39 @@ func (k *kubectl) selectors() (labels.Selector, fields.Selector, error) {
 }
 
 // fetch gets the object that a target names, or lists the objects of its type that match the flags.
-func (k *kubectl) fetch(t target) ([]api.Object, error) {
-	found, err := k.find(t, false)
+func (k *kubectl) fetch(t resourceTarget) ([]api.Object, error) {
+	found, err := k.fetchTarget(t, false)
 	return found.objects, err
 }
 
 // fetchResult holds the objects that were fetched for one target.
-type group struct {
+type fetchResult struct {
 	resource *api.Resource
 	objects  []api.Object
 	table    *metav1.Table // the server-side table with one row per object; nil unless requested
 }
 
 // fetchTarget is like fetch, but can also request a server-side table.
-func (k *kubectl) find(t target, table bool) (group, error) {
+func (k *kubectl) fetchTarget(t resourceTarget, table bool) (fetchResult, error) {
 	if t.resource.GVK.Group == metrics.Group {
-		return k.findMetrics(t)
+		return k.fetchMetrics(t)
 	}
 	r := &api.Request{Verb: api.Get, Resource: t.resource, Namespace: t.namespace, Name: t.name, Table: table}
 	var err error
 	if t.name == "" {
 		if r.LabelSelector, r.FieldSelector, err = k.selectors(); err != nil {
-			return group{}, k.enhance(err, t.resource)
+			return fetchResult{}, k.enhanceListError(err, t.resource)
 		}
 		return k.listChunks(r)
 	}
 	if k.flags.Lookup("subresource") != nil {
-		r.Subresource = k.text("subresource")
+		r.Subresource = k.stringFlag("subresource")
 	}
 	resp, err := k.do(r)
 	if err != nil {
-		return group{}, err
+		return fetchResult{}, err
 	}
-	return group{t.resource, []api.Object{resp.Object}, resp.Table}, nil
+	return fetchResult{t.resource, []api.Object{resp.Object}, resp.Table}, nil
 }
 
 // list fetches the objects of a resource that match the selectors.
@@ -92,17 +92,17 @@ func (k *kubectl) list(res *api.Resource, byLabel labels.Selector, byField field
 
 // listChunks lists objects, in pages if the command has --chunk-size (FollowContinue in cli-runtime
 // pkg/resource/helper.go).
-func (k *kubectl) listChunks(r *api.Request) (group, error) {
+func (k *kubectl) listChunks(r *api.Request) (fetchResult, error) {
 	r.Verb, r.Namespace = api.List, k.scopeOf(r.Resource)
 	if k.flags.Lookup("chunk-size") != nil {
 		r.Limit, _ = k.flags.GetInt64("chunk-size") // cannot fail: the flag was just looked up
 	}
-	all := group{resource: r.Resource}
+	all := fetchResult{resource: r.Resource}
 	for {
 		chunk := *r
 		resp, err := k.do(&chunk)
 		if err != nil {
-			return group{}, k.enhance(err, r.Resource)
+			return fetchResult{}, k.enhanceListError(err, r.Resource)
 		}
 		all.objects = append(all.objects, resp.Items...)
 		if all.table == nil {
@@ -119,7 +119,7 @@ func (k *kubectl) listChunks(r *api.Request) (group, error) {
 
 // scopeOf returns the namespace to list or watch for a resource.
 func (k *kubectl) scopeOf(res *api.Resource) string {
-	if !res.Namespaced || k.flags.Lookup("all-namespaces") != nil && k.is("all-namespaces") {
+	if !res.Namespaced || k.flags.Lookup("all-namespaces") != nil && k.boolFlag("all-namespaces") {
 		return metav1.NamespaceAll
 	}
 	return k.namespace
@@ -127,59 +127,59 @@ func (k *kubectl) scopeOf(res *api.Resource) string {
 
 // enhanceListError adds the resource and selectors to the error of a failed list (EnhanceListError in cli-runtime
 // pkg/resource/helper.go).
-func (k *kubectl) enhance(err error, res *api.Resource) error {
+func (k *kubectl) enhanceListError(err error, res *api.Resource) error {
 	status, refused := err.(*apierrors.StatusError)
 	if !refused || !apierrors.IsBadRequest(err) && !apierrors.IsNotFound(err) {
 		return err
 	}
-	said := *status
-	gv := schema.FromAPIVersionAndKind(k.release().Shown(res), "")
+	enhanced := *status
+	gv := schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), "")
 	subject := gv.Group + "/" + gv.Version + ", Resource=" + res.Plural
 	byField := ""
 	if k.flags.Lookup("field-selector") != nil {
-		byField = k.text("field-selector")
+		byField = k.stringFlag("field-selector")
 	}
-	if byLabel := k.text("selector"); byLabel == "" && byField == "" {
-		said.ErrStatus.Message = fmt.Sprintf("Unable to list %q: %s", subject, said.ErrStatus.Message)
+	if byLabel := k.stringFlag("selector"); byLabel == "" && byField == "" {
+		enhanced.ErrStatus.Message = fmt.Sprintf("Unable to list %q: %s", subject, enhanced.ErrStatus.Message)
 	} else {
-		said.ErrStatus.Message = fmt.Sprintf("Unable to find %q that match label selector %q, field selector %q: %s", subject,
-			byLabel, byField, said.ErrStatus.Message)
+		enhanced.ErrStatus.Message = fmt.Sprintf("Unable to find %q that match label selector %q, field selector %q: %s", subject,
+			byLabel, byField, enhanced.ErrStatus.Message)
 	}
-	return &said
+	return &enhanced
 }
 
 // withServedVersion returns a copy of obj with the apiVersion in which the server's release serves it.
-func (k *kubectl) shown(obj api.Object) api.Object {
+func (k *kubectl) withServedVersion(obj api.Object) api.Object {
 	shown := obj.DeepCopyObject().(api.Object)
 	if res := api.ResourceOf(obj); res != nil {
-		shown.GetObjectKind().SetGroupVersionKind(schema.FromAPIVersionAndKind(k.release().Shown(res), res.GVK.Kind))
+		shown.GetObjectKind().SetGroupVersionKind(schema.FromAPIVersionAndKind(k.serverRelease().DisplayVersion(res), res.GVK.Kind))
 	}
 	return shown
 }
 
 // omitsTimestampsSince is the first minor release that omits an unset creationTimestamp instead of printing null.
-const omitsTimestamps = 34
+const omitsTimestampsSince = 34
 
 // toUnstructured converts an object to the form that the server returns, in the version that the user named or else the
 // release's default.
-func (k *kubectl) content(obj api.Object) *unstructured.Unstructured {
+func (k *kubectl) toUnstructured(obj api.Object) *unstructured.Unstructured {
 	content := &unstructured.Unstructured{}
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(encode(k.shown(obj)), &content.Object); err != nil {
+	if err := kjson.UnmarshalCaseSensitivePreserveInts(mustMarshal(k.withServedVersion(obj)), &content.Object); err != nil {
 		panic(err) // cannot fail: the input was just encoded as JSON
 	}
-	if _, written := obj.(*unstructured.Unstructured); !written && k.minor() < omitsTimestamps {
+	if _, written := obj.(*unstructured.Unstructured); !written && k.clientMinor() < omitsTimestampsSince {
 		nullTimestamps(content.Object)
 	}
 	if m := k.versionOf(api.ResourceOf(obj)); m != nil && m.View() != nil {
-		unshape(content.Object, m.GVK)
+		convertToVersion(content.Object, m.GVK)
 	}
 	return content
 }
 
 // convertToVersion converts the content of a stored object to another API version, in place.
-func unshape(content map[string]any, gvk schema.GroupVersionKind) {
+func convertToVersion(content map[string]any, gvk schema.GroupVersionKind) {
 	content["apiVersion"] = gvk.GroupVersion().String()
-	convert.Unshape(gvk.GroupVersion().String(), gvk.Kind, content)
+	convert.FromStorage(gvk.GroupVersion().String(), gvk.Kind, content)
 }
 
 // nullTimestamps sets each missing creationTimestamp to null, in the metadata of an object and of its templates.
@@ -196,7 +196,7 @@ func nullTimestamps(fields map[string]any) {
 	}
 }
 
-func encode(value any) []byte {
+func mustMarshal(value any) []byte {
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic(err) // cannot fail: API objects are always serializable
@@ -211,5 +211,5 @@ func encodeJSON(obj api.Object) json.RawMessage {
 	if res := api.ResourceOf(obj); res != nil && shown.GetObjectKind().GroupVersionKind().Empty() {
 		shown.GetObjectKind().SetGroupVersionKind(res.GVK)
 	}
-	return encode(shown)
+	return mustMarshal(shown)
 }

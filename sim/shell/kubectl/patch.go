@@ -26,17 +26,17 @@ func runPatch(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	visited, err := k.visit(args, false, func(at *info) error {
-		if k.is("local") || dry == dryClient {
+	visited, err := k.visit(args, false, func(at *resourceInfo) error {
+		if k.boolFlag("local") || dry == dryClient {
 			next, err := patchLocally(at, kind, patch)
 			if err != nil {
 				return err
 			}
-			return k.say(next, patchedText(at.object, next), dry)
+			return k.printResult(next, patchedText(at.object, next), dry)
 		}
-		resp, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: k.text("subresource"),
+		resp, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: k.stringFlag("subresource"),
 			Namespace: at.namespace, Name: at.name, Patch: patch, PatchType: kind, DryRun: dry == dryServer,
-			FieldManager: k.manager(), FieldValidation: "Warn"})
+			FieldManager: k.fieldManager(), FieldValidation: "Warn"})
 		if apierrors.IsUnsupportedMediaType(err) {
 			return fmt.Errorf("%s is not supported by %s: %w", kind, at.resource.GVK, err)
 		}
@@ -44,7 +44,7 @@ func runPatch(k *kubectl, args []string) error {
 			return err
 		}
 		k.recordAfter(at, dry)
-		return k.say(resp.Object, patchedText(at.object, resp.Object), dry)
+		return k.printResult(resp.Object, patchedText(at.object, resp.Object), dry)
 	})
 	if err == nil && visited == 0 {
 		return errors.New("no objects passed to patch")
@@ -61,19 +61,19 @@ func patchedText(before, after api.Object) string {
 
 // readPatch validates the flags and returns the patch type and the patch as JSON.
 func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte, error) {
-	text, file := k.text("patch"), k.text("patch-file")
-	kind, known := patchKinds()[strings.ToLower(k.text("type"))]
+	text, file := k.stringFlag("patch"), k.stringFlag("patch-file")
+	kind, known := patchKinds()[strings.ToLower(k.stringFlag("type"))]
 	switch {
 	case text != "" && file != "":
 		return "", nil, errors.New("cannot specify --patch and --patch-file together")
 	case text == "" && file == "":
 		return "", nil, errors.New("must specify --patch or --patch-file containing the contents of the patch")
-	case k.is("local") && len(args) > 0:
+	case k.boolFlag("local") && len(args) > 0:
 		return "", nil, errors.New("cannot specify --local and server resources")
-	case k.is("local") && dry == dryServer:
+	case k.boolFlag("local") && dry == dryServer:
 		return "", nil, errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
 	case !known:
-		return "", nil, fmt.Errorf("--type must be one of [json merge strategic], not %q", k.text("type"))
+		return "", nil, fmt.Errorf("--type must be one of [json merge strategic], not %q", k.stringFlag("type"))
 	}
 	if file != "" {
 		data, err := k.Env.Machine.Disk().ReadFile(k.Env.Path(file))
@@ -90,7 +90,7 @@ func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte,
 }
 
 // patchLocally applies a patch on the client, as the server would.
-func patchLocally(at *info, kind types.PatchType, patch []byte) (api.Object, error) {
+func patchLocally(at *resourceInfo, kind types.PatchType, patch []byte) (api.Object, error) {
 	obj, like := at.object, at.resource.New()
 	now := []byte(encodeJSON(obj))
 	var next []byte

@@ -23,12 +23,12 @@ import (
 // four-hour idle timeout.
 
 // portForwarder is the state of one kubectl port-forward.
-type forwarding struct {
+type portForwarder struct {
 	*kubectl
-	pod     *corev1.Pod
-	sandbox string // the ID of the pod's sandbox in the container runtime
-	local   bool   // the ports listen only on the loopback address
-	lost    *sim.Future[struct{}]
+	pod          *corev1.Pod
+	sandbox      string // the ID of the pod's sandbox in the container runtime
+	loopbackOnly bool   // the ports listen only on the loopback address
+	lost         *sim.Future[struct{}]
 }
 
 func runPortForward(k *kubectl, args []string) error {
@@ -43,7 +43,7 @@ func runPortForward(k *kubectl, args []string) error {
 	if err != nil {
 		return err
 	}
-	f := &forwarding{kubectl: k, pod: pods[0], lost: sim.NewFuture[struct{}]()}
+	f := &portForwarder{kubectl: k, pod: pods[0], lost: sim.NewFuture[struct{}]()}
 	var ports [][2]int
 	for _, arg := range args[1:] {
 		local, remote, err := forwardedPorts(arg, obj, f.pod)
@@ -55,7 +55,7 @@ func runPortForward(k *kubectl, args []string) error {
 	if f.pod.Status.Phase != corev1.PodRunning {
 		return fmt.Errorf("unable to forward port because pod is not running. Current status=%v", f.pod.Status.Phase)
 	}
-	if f.sandbox, err = k.containerOf(f.pod, "portforward", "", nil); err != nil {
+	if f.sandbox, err = k.containerRequest(f.pod, "portforward", "", nil); err != nil {
 		return fmt.Errorf("error upgrading connection: %v", err)
 	}
 	listening := false
@@ -147,7 +147,7 @@ func targetPort(service *corev1.Service, pod *corev1.Pod, name string) (port, ta
 }
 
 // listen opens a local port and reports whether it succeeded.
-func (f *forwarding) listen(local, remote int) bool {
+func (f *portForwarder) listen(local, remote int) bool {
 	if local == 0 {
 		const first, last = 32768, 60999 // the default of net.ipv4.ip_local_port_range
 		local = first + f.proc.Kernel().Rand("kubectl").IntN(last-first)
@@ -159,9 +159,9 @@ func (f *forwarding) listen(local, remote int) bool {
 	if at := slices.Index(addresses, "localhost"); at >= 0 {
 		addresses = slices.Replace(addresses, at, at+1, "127.0.0.1", "[::1]")
 	}
-	f.local = !slices.ContainsFunc(addresses, func(a string) bool { return a != "127.0.0.1" && a != "[::1]" })
+	f.loopbackOnly = !slices.ContainsFunc(addresses, func(a string) bool { return a != "127.0.0.1" && a != "[::1]" })
 	_, err := f.process.Listen(local, func(conn *hardware.Conn) {
-		if f.local && conn.Remote() != f.Env.Machine.Name {
+		if f.loopbackOnly && conn.Remote() != f.Env.Machine.Name {
 			conn.Abort()
 			return
 		}
@@ -183,7 +183,7 @@ func (f *forwarding) listen(local, remote int) bool {
 }
 
 // forward relays one request to the pod. Since v1.23, an error terminates the command.
-func (f *forwarding) forward(p *sim.Proc, conn *hardware.Conn, call *hardware.Call, ports [2]int) {
+func (f *portForwarder) forward(p *sim.Proc, conn *hardware.Conn, call *hardware.Call, ports [2]int) {
 	options := url.Values{"sandbox": {f.sandbox}, "port": {strconv.Itoa(ports[1])}}
 	if get, ok := call.Request.(hardware.HTTPGet); ok {
 		options.Set("path", get.HTTPPath())
@@ -200,12 +200,12 @@ func (f *forwarding) forward(p *sim.Proc, conn *hardware.Conn, call *hardware.Ca
 	}
 	text := fmt.Sprintf("an error occurred forwarding %d -> %d: error forwarding port %[2]d to pod %s, uid : %v", ports[0],
 		ports[1], f.sandbox, err)
-	if f.minor() >= 31 {
+	if f.clientMinor() >= 31 {
 		text = fmt.Sprintf(`"Unhandled Error" err=%q`, text)
 	}
 	f.Failf(0, "E%s %7d portforward.go:424] %s", f.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
 		f.process.PID, text)
-	if f.minor() >= 23 {
+	if f.clientMinor() >= 23 {
 		f.lost.Resolve(struct{}{}, nil)
 	}
 }

@@ -19,8 +19,8 @@ func runProxy(k *kubectl, _ []string) error {
 		const first, last = 32768, 60999 // the default of net.ipv4.ip_local_port_range
 		port = first + k.proc.Kernel().Rand("kubectl").IntN(last-first)
 	}
-	address := k.text("address")
-	server := hardware.NewServer(k.passOn)
+	address := k.stringFlag("address")
+	server := hardware.NewServer(k.proxyRequest)
 	if _, err := k.process.Listen(port, func(conn *hardware.Conn) {
 		if address == "127.0.0.1" && conn.Remote() != k.Env.Machine.Name {
 			conn.Abort()
@@ -39,7 +39,7 @@ func runProxy(k *kubectl, _ []string) error {
 var rejectedPaths = regexp.MustCompile(`^/api/.*/pods/.*/(exec|attach)`)
 
 // proxyRequest forwards a request to the API server with kubectl's own credentials.
-func (k *kubectl) passOn(call *hardware.Call) {
+func (k *kubectl) proxyRequest(call *hardware.Call) {
 	asked, ok := call.Request.(*api.Request)
 	if !ok || rejectedPaths.MatchString(controlplane.RequestPath(asked)) {
 		call.Reply(&api.Response{Status: 403, Body: "Forbidden\n"})
@@ -49,7 +49,7 @@ func (k *kubectl) passOn(call *hardware.Call) {
 	r.User = ""
 	r.Groups = nil
 	r.Token = ""
-	r.As = nil
+	r.Impersonate = nil
 	k.client.Start(&r, func(resp *api.Response, err error) {
 		if err != nil {
 			call.Fail(err)

@@ -14,14 +14,14 @@ import (
 // earlier, match the selector and are no longer in any file are deleted.
 
 // defaultPruneResources returns the resources that are pruned unless --prune-allowlist is given, namespaced ones first.
-func pruned() []*api.Resource {
+func defaultPruneResources() []*api.Resource {
 	return []*api.Resource{api.ConfigMaps, api.Endpoints, api.PersistentVolumeClaims, api.Pods, api.ReplicationControllers,
 		api.Secrets, api.Services, api.Jobs, api.CronJobs, api.Ingresses, api.DaemonSets, api.Deployments, api.ReplicaSets,
 		api.StatefulSets, api.Namespaces, api.PersistentVolumes}
 }
 
 func (a *applier) prune() error {
-	resources := pruned()
+	resources := defaultPruneResources()
 	allowed, _ := a.flags.GetStringArray("prune-allowlist") // cannot fail: the command defines this flag
 	if len(allowed) > 0 {
 		resources = nil
@@ -71,17 +71,17 @@ func (a *applier) pruneResource(res *api.Resource, namespaces []string, kept map
 			return fmt.Errorf("error pruning objects: %w", err)
 		}
 		for _, obj := range resp.Items {
-			if _, applied := obj.GetAnnotations()[lastApplied]; !applied || kept[string(obj.GetUID())] {
+			if _, applied := obj.GetAnnotations()[lastAppliedAnnotation]; !applied || kept[string(obj.GetUID())] {
 				continue
 			}
 			if a.dry != dryClient {
 				x := &deleter{kubectl: a.kubectl, dry: a.dry, grace: -1}
-				at := &info{resource: res, namespace: obj.GetNamespace(), name: obj.GetName()}
+				at := &resourceInfo{resource: res, namespace: obj.GetNamespace(), name: obj.GetName()}
 				if err := x.delete(at); err != nil {
 					return fmt.Errorf("error pruning objects: %w", err)
 				}
 			}
-			if err := a.say(obj, "pruned", a.dry); err != nil {
+			if err := a.printResult(obj, "pruned", a.dry); err != nil {
 				return err
 			}
 		}

@@ -15,13 +15,13 @@ import (
 // Models kubectl get --raw (pkg/rawhttp, v0.36): printing the server's response unchanged. Leaves out: watches, and
 // paths other than resources, health, version and discovery.
 
-func (k *kubectl) raw(path string) error {
+func (k *kubectl) getRaw(path string) error {
 	for _, absent := range [...]string{"/metrics", "/openapi", "/debug", "/logs"} {
 		if strings.HasPrefix(path, absent) {
 			return usagef("%s is not modelled by ksim", absent)
 		}
 	}
-	r, err := k.requestOf("GET", path)
+	r, err := k.requestForPath("GET", path)
 	if err != nil {
 		return err
 	}
@@ -33,31 +33,31 @@ func (k *kubectl) raw(path string) error {
 		return apierrors.NewGenericServerResponse(resp.Status, "GET", schema.GroupResource{}, "",
 			strings.TrimSpace(resp.Body), 0, true)
 	}
-	_, err = k.Stdout.Write(k.body(r, resp))
+	_, err = k.Stdout.Write(k.responseBody(r, resp))
 	return err
 }
 
 // NewGetRequest builds the API request for a GET of path, for clients other than kubectl. It also returns a function
 // that renders the response body.
-func Get(c *program.Call, path string) (*api.Request, func(*api.Response) string, error) {
+func NewGetRequest(c *program.Call, path string) (*api.Request, func(*api.Response) string, error) {
 	k := &kubectl{Call: c}
-	k.served = k.installed()
-	r, err := k.requestOf("GET", path)
+	k.knownServerRelease = k.initialRelease()
+	r, err := k.requestForPath("GET", path)
 	return r, func(resp *api.Response) string {
 		if resp.Release != nil {
-			k.served = resp.Release
+			k.knownServerRelease = resp.Release
 		}
-		return string(k.body(r, resp))
+		return string(k.responseBody(r, resp))
 	}, err
 }
 
 // responseBody serializes a response as the API server would send it.
-func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
+func (k *kubectl) responseBody(r *api.Request, resp *api.Response) []byte {
 	switch {
 	case r.Resource == nil, r.Verb == api.Get && resp.Object == nil: // a non-object response, such as a log or a proxied page
 		return []byte(resp.Body)
 	case r.Verb == api.Get:
-		return append(encode(k.contentFor(r, resp.Object)), '\n')
+		return append(mustMarshal(k.contentFor(r, resp.Object)), '\n')
 	default:
 		var items []map[string]any
 		for _, obj := range resp.Items {
@@ -77,35 +77,35 @@ func (k *kubectl) body(r *api.Request, resp *api.Response) []byte {
 		if r.View != nil {
 			gvk = r.View.GVK
 		}
-		return append(encode(map[string]any{"kind": gvk.Kind + "List", "apiVersion": gvk.GroupVersion().String(),
+		return append(mustMarshal(map[string]any{"kind": gvk.Kind + "List", "apiVersion": gvk.GroupVersion().String(),
 			"metadata": metadata, "items": items}), '\n')
 	}
 }
 
 // contentFor returns an object's content in the API version of the request's URL.
 func (k *kubectl) contentFor(r *api.Request, obj api.Object) map[string]any {
-	content := k.content(obj).Object
+	content := k.toUnstructured(obj).Object
 	if r.View != nil && r.Subresource != "scale" {
-		unshape(content, r.View.GVK)
+		convertToVersion(content, r.View.GVK)
 	}
 	return content
 }
 
 // requestForPath converts a path such as /api/v1/namespaces/default/pods/web-1 or /apis/apps/v1/deployments to a
 // request. Any path that is not a built-in resource becomes a plain GET.
-func (k *kubectl) requestOf(method, path string) (*api.Request, error) {
+func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 	asked, err := route.Parse(method, "/"+strings.TrimPrefix(path, "/"))
 	if err != nil {
 		return nil, err
 	}
-	m := asked.Mapping(k.release(), nil)
+	m := asked.Mapping(k.serverRelease(), nil)
 	switch {
 	case m == nil:
 		return &api.Request{Verb: api.Get, Path: path}, nil
 	case asked.Verb == api.Watch:
 		return nil, errors.New("a watch by its URL is not modelled by ksim: use kubectl get --watch")
 	}
-	r, err := asked.Request(k.release(), m.Resource)
+	r, err := asked.Request(k.serverRelease(), m.Resource)
 	if err != nil {
 		return nil, err
 	}

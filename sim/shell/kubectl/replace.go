@@ -14,10 +14,10 @@ func runReplace(k *kubectl, _ []string) error {
 	if err != nil {
 		return err
 	}
-	force := k.is("force")
+	force := k.boolFlag("force")
 	grace, _ := k.flags.GetInt("grace-period") // cannot fail: the command defines this flag
 	switch {
-	case !k.has("filename") && !k.has("kustomize"):
+	case !k.hasFlag("filename") && !k.hasFlag("kustomize"):
 		return errors.New("must specify one of -f and -k")
 	case grace >= 0 && !force:
 		return errors.New("--grace-period must have --force specified")
@@ -30,20 +30,20 @@ func runReplace(k *kubectl, _ []string) error {
 	if force {
 		return k.replaceByForce(list, problems, grace)
 	}
-	return k.each(list, problems, func(d *document) error {
+	return k.forEachDocument(list, problems, func(d *document) error {
 		if err := k.saveApplied(d); err != nil {
 			return err
 		}
 		if dry == dryClient {
-			return k.say(d.object, "replaced", dry)
+			return k.printResult(d.object, "replaced", dry)
 		}
-		resp, err := k.do(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.text("subresource"),
+		resp, err := k.do(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
 			Namespace: d.object.GetNamespace(), Name: d.object.GetName(), Object: d.object, DryRun: dry == dryServer,
-			FieldManager: k.manager()})
+			FieldManager: k.fieldManager()})
 		if err != nil {
-			return inFile("replacing", d.file, err)
+			return addSourceToError("replacing", d.file, err)
 		}
-		return k.say(resp.Object, "replaced", dry)
+		return k.printResult(resp.Object, "replaced", dry)
 	})
 }
 
@@ -57,22 +57,22 @@ func (k *kubectl) replaceByForce(list []document, problems []error, grace int) e
 		grace = 1 // 0 is raised to 1, as in kubectl delete without --force
 	}
 	x := &deleter{kubectl: k, grace: int64(grace)}
-	var old []*info
+	var old []*resourceInfo
 	for i := range list {
 		d := &list[i]
-		k.place(d)
-		at := &info{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
+		k.defaultNamespace(d)
+		at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName()}
 		if err := x.delete(at); err != nil && !api.IsNotFound(err) {
 			return err
 		}
 		old = append(old, at)
 	}
 	for _, at := range old {
-		if err := k.awaitGone(at, k.within(timeout)); err != nil {
+		if err := k.awaitGone(at, k.deadlineAfter(timeout)); err != nil {
 			return err
 		}
 	}
-	return k.each(list, problems, func(d *document) error {
+	return k.forEachDocument(list, problems, func(d *document) error {
 		if err := k.saveApplied(d); err != nil {
 			return err
 		}
@@ -80,14 +80,14 @@ func (k *kubectl) replaceByForce(list []document, problems []error, grace int) e
 		if err != nil {
 			return err
 		}
-		return k.say(made, "replaced", dryNone)
+		return k.printResult(made, "replaced", dryNone)
 	})
 }
 
 // saveApplied updates the last-applied annotation if --save-config is set or the object already has one.
 func (k *kubectl) saveApplied(d *document) error {
-	if k.is("save-config") || d.object.GetAnnotations()[lastApplied] != "" {
-		return inFile("replacing", d.file, d.remember())
+	if k.boolFlag("save-config") || d.object.GetAnnotations()[lastAppliedAnnotation] != "" {
+		return addSourceToError("replacing", d.file, d.prepareWithAnnotation())
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func runRollout(k *kubectl, args []string) error {
 	if run == nil {
 		return needsSubcommand(k, args)
 	}
-	if len(args) == 1 && !k.has("filename") {
+	if len(args) == 1 && !k.hasFlag("filename") {
 		return errors.New("required resource not specified")
 	}
 	if revision, _ := k.flags.GetInt64("revision"); revision < 0 { // subcommands without this flag get 0
@@ -66,7 +66,7 @@ func rolloutResume(k *kubectl, args []string) error {
 	})
 }
 
-const restartedAt = "kubectl.kubernetes.io/restartedAt"
+const restartedAtAnnotation = "kubectl.kubernetes.io/restartedAt"
 
 func rolloutRestart(k *kubectl, args []string) error {
 	now := k.Env.Machine.Clock().Now().UTC().Format(time.RFC3339)
@@ -88,7 +88,7 @@ func rolloutRestart(k *kubectl, args []string) error {
 		if template.Annotations == nil {
 			template.Annotations = map[string]string{}
 		}
-		template.Annotations[restartedAt] = now
+		template.Annotations[restartedAtAnnotation] = now
 		return nil
 	})
 }
@@ -101,7 +101,7 @@ func (k *kubectl) rolloutChange(args []string, done string, change func(api.Obje
 		problems = append(problems, err)
 	}
 	if len(found) == 0 && err == nil {
-		k.nothingFound()
+		k.printNoResources()
 		return nil
 	}
 	for _, at := range found {
@@ -112,7 +112,7 @@ func (k *kubectl) rolloutChange(args []string, done string, change func(api.Obje
 	return utilerrors.NewAggregate(problems)
 }
 
-func (k *kubectl) rolloutOne(at *info, done string, change func(api.Object) error) error {
+func (k *kubectl) rolloutOne(at *resourceInfo, done string, change func(api.Object) error) error {
 	next := at.object.DeepCopyObject().(api.Object)
 	if err := change(next); err != nil {
 		return fmt.Errorf("error: %s %q %w", resourceName(at.resource), at.name, err)
@@ -129,16 +129,16 @@ func (k *kubectl) rolloutOne(at *info, done string, change func(api.Object) erro
 	if err != nil {
 		return fmt.Errorf("failed to patch: %w", err)
 	}
-	return k.say(sent, done, dryNone)
+	return k.printResult(sent, done, dryNone)
 }
 
 // readAll fetches all objects that the arguments, files or selectors refer to. The error covers those that could not be
 // fetched.
-func (k *kubectl) readAll(args []string, byType bool) ([]*info, error) {
-	found, err := k.chosen(args, byType)
+func (k *kubectl) readAll(args []string, byType bool) ([]*resourceInfo, error) {
+	found, err := k.selectObjects(args, byType)
 	if err != nil && len(found) == 0 {
 		return nil, err
 	}
-	_, failed := k.eachOf(found, func(*info) error { return nil })
-	return slices.DeleteFunc(found, func(at *info) bool { return at.object == nil }), together(err, failed)
+	_, failed := k.visitInfos(found, func(*resourceInfo) error { return nil })
+	return slices.DeleteFunc(found, func(at *resourceInfo) bool { return at.object == nil }), aggregateErrors(err, failed)
 }

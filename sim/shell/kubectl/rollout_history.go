@@ -39,7 +39,7 @@ func revisionOf(obj api.Object) (int64, error) {
 }
 
 // revisions fetches the revisions of a workload, oldest first.
-func (k *kubectl) revisions(at *info) ([]revision, error) {
+func (k *kubectl) revisions(at *resourceInfo) ([]revision, error) {
 	held := api.ControllerRevisions
 	selector := podSelectorOf(at.object)
 	if at.resource == api.Deployments {
@@ -119,13 +119,13 @@ func templateOf(obj api.Object) *corev1.PodTemplateSpec {
 	return nil
 }
 
-func hasHistory(at *info) bool {
+func hasHistory(at *resourceInfo) bool {
 	return at.resource == api.Deployments || at.resource == api.DaemonSets || at.resource == api.StatefulSets
 }
 
 func rolloutHistory(k *kubectl, args []string) error {
 	number, _ := k.flags.GetInt64("revision") // cannot fail: the command defines this flag
-	_, err := k.visit(args, true, func(at *info) error {
+	_, err := k.visit(args, true, func(at *resourceInfo) error {
 		if !hasHistory(at) {
 			return fmt.Errorf("no history viewer has been implemented for %q", at.resource.GVK.GroupKind())
 		}
@@ -137,20 +137,20 @@ func rolloutHistory(k *kubectl, args []string) error {
 		switch {
 		case number > 0 && chosen < 0:
 			return errors.New("unable to find the specified revision")
-		case k.has("output"):
+		case k.hasFlag("output"):
 			return k.printRevisions(all, number)
 		case number > 0:
-			return k.say(at.object, fmt.Sprintf("with revision #%d\n%s", number,
-				describe.Template(all[chosen].explained(), k.minor())), dryNone)
+			return k.printResult(at.object, fmt.Sprintf("with revision #%d\n%s", number,
+				describe.Template(all[chosen].templateForHistory(), k.clientMinor())), dryNone)
 		}
-		return k.say(at.object, "\n"+revisionTable(all), dryNone)
+		return k.printResult(at.object, "\n"+revisionTable(all), dryNone)
 	})
 	return err
 }
 
 // templateForHistory returns the template as rollout history shows it. For a ReplicaSet, the change cause is added as
 // an annotation (DeploymentHistoryViewer).
-func (r *revision) explained() *corev1.PodTemplateSpec {
+func (r *revision) templateForHistory() *corev1.PodTemplateSpec {
 	if _, ofDeployment := r.object.(*appsv1.ReplicaSet); !ofDeployment || r.cause == "" {
 		return r.template
 	}
@@ -164,7 +164,7 @@ func (k *kubectl) printRevisions(all []revision, number int64) error {
 	printer, err := k.format().Printer()
 	for _, r := range all {
 		if err == nil && (number == 0 || r.number == number) {
-			err = printer.PrintObj(k.content(r.object), k.Stdout)
+			err = printer.PrintObj(k.toUnstructured(r.object), k.Stdout)
 		}
 	}
 	return err
@@ -194,11 +194,11 @@ func rolloutUndo(k *kubectl, args []string) error {
 		return err
 	}
 	to, _ := k.flags.GetInt64("to-revision") // cannot fail: the command defines this flag
-	_, err = k.visit(args, true, func(at *info) error {
-		if _, applied := at.object.GetAnnotations()[lastApplied]; applied && k.minor() >= 36 {
+	_, err = k.visit(args, true, func(at *resourceInfo) error {
+		if _, applied := at.object.GetAnnotations()[lastAppliedAnnotation]; applied && k.clientMinor() >= 36 {
 			k.Failf(0, "Warning: resource %s/%s was previously managed with 'kubectl apply'. Rolling back will not update the "+
 				"%s annotation, which may cause unexpected behavior on future 'kubectl apply' operations. Consider using 'kubectl "+
-				"apply' with your previous configuration file instead.", at.resource.Plural, at.name, lastApplied)
+				"apply' with your previous configuration file instead.", at.resource.Plural, at.name, lastAppliedAnnotation)
 		}
 		if !hasHistory(at) {
 			return fmt.Errorf("no rollbacker has been implemented for %q", at.resource.GVK.GroupKind())
@@ -207,13 +207,13 @@ func rolloutUndo(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		return k.say(at.object, done, dry)
+		return k.printResult(at.object, done, dry)
 	})
 	return err
 }
 
 // rollBack restores a workload's template from revision to, where 0 means the previous revision.
-func (k *kubectl) rollBack(at *info, to int64, dry dryRun) (done string, err error) {
+func (k *kubectl) rollBack(at *resourceInfo, to int64, dry dryRun) (done string, err error) {
 	all, err := k.revisions(at)
 	if err != nil {
 		return "", err
@@ -233,9 +233,9 @@ func (k *kubectl) rollBack(at *info, to int64, dry dryRun) (done string, err err
 	r := &all[i]
 	switch {
 	case dry == dryClient && isDeployment:
-		return describe.Template(r.template, k.minor()), nil
+		return describe.Template(r.template, k.clientMinor()), nil
 	case dry == dryClient:
-		return "will roll back to " + describe.Template(r.template, k.minor()), nil
+		return "will roll back to " + describe.Template(r.template, k.clientMinor()), nil
 	case isDeployment && d.Spec.Paused:
 		return "", errors.New("you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and " +
 			"try again")
@@ -270,7 +270,7 @@ func withoutHash(t *corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 // controller and by apply are preserved.
 func deploymentPatch(d *appsv1.Deployment, r *revision) []byte {
 	annotations := map[string]string{}
-	kept := []string{lastApplied, revisionAnnotation, "deployment.kubernetes.io/revision-history",
+	kept := []string{lastAppliedAnnotation, revisionAnnotation, "deployment.kubernetes.io/revision-history",
 		"deployment.kubernetes.io/desired-replicas", "deployment.kubernetes.io/max-replicas", appsv1.DeprecatedRollbackTo}
 	maps.Copy(annotations, r.object.GetAnnotations())
 	for _, key := range kept {

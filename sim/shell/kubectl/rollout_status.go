@@ -15,24 +15,24 @@ import (
 func rolloutStatus(k *kubectl, args []string) error {
 	revision, _ := k.flags.GetInt64("revision")  // cannot fail: the command defines this flag
 	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	visited, err := k.visit(args, true, func(at *info) error {
+	visited, err := k.visit(args, true, func(at *resourceInfo) error {
 		switch at.resource {
 		case api.Deployments, api.DaemonSets, api.StatefulSets:
 		default:
 			return fmt.Errorf("no status viewer has been implemented for %v", at.resource.GVK.GroupKind())
 		}
-		f := following{kubectl: k, at: at, deadline: k.within(timeout), see: func(e api.WatchEvent) (bool, error) {
+		f := objectWait{kubectl: k, object: at, deadline: k.deadlineAfter(timeout), onEvent: func(e api.WatchEvent) (bool, error) {
 			if e.Type == api.Deleted {
 				return true, errors.New("object has been deleted")
 			}
 			status, done, err := rolloutState(e.Object, revision)
 			k.Printf("%s", status)
-			return done || !k.is("watch"), err
+			return done || !k.boolFlag("watch"), err
 		}}
 		return f.run()
 	})
 	if err == nil && visited == 0 {
-		k.nothingFound()
+		k.printNoResources()
 	}
 	return err
 }

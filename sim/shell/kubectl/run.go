@@ -35,24 +35,24 @@ func runRun(k *kubectl, args []string) error {
 		return err
 	}
 	var obj api.Object = pod
-	if k.own().RunMakesDeployments {
+	if k.clientRelease().RunCreatesDeployments {
 		obj = k.workloadFor(pod)
 	}
-	if obj, err = k.overridden(obj); err != nil {
+	if obj, err = k.applyOverrides(obj); err != nil {
 		return err
 	}
-	if k.is("attach") || k.is("stdin") {
+	if k.boolFlag("attach") || k.boolFlag("stdin") {
 		return k.runAttached(obj, dry)
 	}
-	if err := k.make(obj, "", dry); err != nil || !k.is("expose") {
+	if err := k.createAndPrint(obj, "", dry); err != nil || !k.boolFlag("expose") {
 		return err
 	}
-	port, _ := strconv.Atoi(k.text("port")) // cannot fail: podToRun has validated the port
+	port, _ := strconv.Atoi(k.stringFlag("port")) // cannot fail: podToRun has validated the port
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: args[0]}}
 	service.Spec.Selector = pod.Labels
 	service.Spec.Ports = []corev1.ServicePort{{Port: int32(port), TargetPort: intstr.FromInt32(int32(port)),
 		Protocol: corev1.ProtocolTCP}}
-	return k.make(service, "", dry)
+	return k.createAndPrint(service, "", dry)
 }
 
 // runAttached creates a pod and stays attached until the pod terminates or the user exits its shell.
@@ -66,22 +66,22 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	}
 	silent := k.Stdout
 	k.Stdout = io.Discard // kubectl does not print "created" for a pod that it attaches to
-	err := k.make(pod, "", dry)
+	err := k.createAndPrint(pod, "", dry)
 	k.Stdout = silent
 	if err != nil {
 		return err
 	}
 	then := "true"
-	if k.is("rm") {
+	if k.boolFlag("rm") {
 		then = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
 	}
-	if err := k.attached(pod, pod.Spec.Containers[0].Name, then); err != nil || k.Login != nil {
+	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.Login != nil {
 		return err
 	}
-	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.is("leave-stdin-open") {
-		err = k.exitOf(pod)
+	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.boolFlag("leave-stdin-open") {
+		err = k.waitForPodExit(pod)
 	}
-	if k.is("rm") {
+	if k.boolFlag("rm") {
 		k.Exec(k.proc, k.Env, strings.Fields(then), k.Streams)
 	}
 	return err
@@ -89,10 +89,10 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 
 // waitForPodExit waits until a run-once pod terminates. If the pod failed, the error carries its container's exit
 // status.
-func (k *kubectl) exitOf(pod *corev1.Pod) (err error) {
+func (k *kubectl) waitForPodExit(pod *corev1.Pod) (err error) {
 	const within, pause = time.Minute, 200 * time.Millisecond // the timeout is the default of --pod-running-timeout
 	for deadline := k.proc.Now().Add(within); k.proc.Now() < deadline; k.proc.Sleep(pause) {
-		if pod, err = k.again(pod); err != nil || pod.Status.Phase == corev1.PodSucceeded {
+		if pod, err = k.refreshPod(pod); err != nil || pod.Status.Phase == corev1.PodSucceeded {
 			return err
 		}
 		if pod.Status.Phase != corev1.PodFailed {
@@ -109,35 +109,35 @@ func (k *kubectl) exitOf(pod *corev1.Pod) (err error) {
 }
 
 func (k *kubectl) checkRun(args []string) error {
-	restart := corev1.RestartPolicy(k.text("restart"))
-	pull := corev1.PullPolicy(k.text("image-pull-policy"))
+	restart := corev1.RestartPolicy(k.stringFlag("restart"))
+	pull := corev1.PullPolicy(k.stringFlag("image-pull-policy"))
 	dry, err := k.dryRun()
 	if err != nil {
 		return err
 	}
 	switch {
 	case !k.flags.Changed("image"):
-		return required(k, "image")
+		return requireFlag(k, "image")
 	case len(args) == 0 || k.flags.ArgsLenAtDash() == 0:
 		return helpf("run", "NAME is required for run")
-	case k.text("image") == "":
+	case k.stringFlag("image") == "":
 		return errors.New("--image is required")
-	case !imageref.ReferenceRegexp.MatchString(k.text("image")):
-		return fmt.Errorf("Invalid image name %q: %w", k.text("image"), imageref.ErrReferenceInvalidFormat)
-	case k.is("tty") && !k.is("stdin"):
+	case !imageref.ReferenceRegexp.MatchString(k.stringFlag("image")):
+		return fmt.Errorf("Invalid image name %q: %w", k.stringFlag("image"), imageref.ErrReferenceInvalidFormat)
+	case k.boolFlag("tty") && !k.boolFlag("stdin"):
 		return helpf("run", "-i/--stdin is required for containers with -t/--tty=true")
-	case k.is("expose") && k.text("port") == "":
+	case k.boolFlag("expose") && k.stringFlag("port") == "":
 		return helpf("run", "--port must be set when exposing a service")
 	case restart != corev1.RestartPolicyAlways && restart != corev1.RestartPolicyNever &&
 		restart != corev1.RestartPolicyOnFailure:
 		return helpf("run", "invalid restart policy: %s", restart)
-	case k.is("rm") && !k.is("attach") && !k.is("stdin"):
+	case k.boolFlag("rm") && !k.boolFlag("attach") && !k.boolFlag("stdin"):
 		return helpf("run", "--rm should only be used for attached containers")
-	case k.own().RunMakesDeployments && k.has("generator") && k.text("generator") != "run-pod/v1":
-		return fmt.Errorf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.text("generator"))
+	case k.clientRelease().RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
+		return fmt.Errorf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
 	case pull != "" && pull != corev1.PullAlways && pull != corev1.PullIfNotPresent && pull != corev1.PullNever:
 		return helpf("run", "invalid image pull policy: %s", pull)
-	case dry != dryNone && (k.is("attach") || k.is("stdin")):
+	case dry != dryNone && (k.boolFlag("attach") || k.boolFlag("stdin")):
 		return helpf("run", "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, "+
 			"or --tty)")
 	}
@@ -147,8 +147,8 @@ func (k *kubectl) checkRun(args []string) error {
 func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"run": name}}}
 	var err error
-	if text := k.text("labels"); text != "" {
-		if pod.Labels, err = labelsFrom(text); err != nil {
+	if text := k.stringFlag("labels"); text != "" {
+		if pod.Labels, err = parseLabels(text); err != nil {
 			return nil, err
 		}
 	}
@@ -163,14 +163,14 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 		}
 		pod.Annotations[key] = value
 	}
-	c := corev1.Container{Name: name, Image: k.text("image"), Args: command,
-		ImagePullPolicy: corev1.PullPolicy(k.text("image-pull-policy"))}
-	c.Stdin, c.TTY = k.is("stdin"), k.is("tty")
-	c.StdinOnce = c.Stdin && !k.is("leave-stdin-open")
-	if k.is("command") {
+	c := corev1.Container{Name: name, Image: k.stringFlag("image"), Args: command,
+		ImagePullPolicy: corev1.PullPolicy(k.stringFlag("image-pull-policy"))}
+	c.Stdin, c.TTY = k.boolFlag("stdin"), k.boolFlag("tty")
+	c.StdinOnce = c.Stdin && !k.boolFlag("leave-stdin-open")
+	if k.boolFlag("command") {
 		c.Args, c.Command = nil, command
 	}
-	if k.is("privileged") {
+	if k.boolFlag("privileged") {
 		yes := true
 		c.SecurityContext = &corev1.SecurityContext{Privileged: &yes}
 	}
@@ -182,7 +182,7 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 		}
 		c.Env = append(c.Env, corev1.EnvVar{Name: key, Value: value})
 	}
-	if text := k.text("port"); text != "" {
+	if text := k.stringFlag("port"); text != "" {
 		port, err := strconv.Atoi(text)
 		if err != nil {
 			return nil, err
@@ -190,7 +190,7 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 		c.Ports = []corev1.ContainerPort{{ContainerPort: int32(port)}}
 	}
 	pod.Spec = corev1.PodSpec{Containers: []corev1.Container{c}, DNSPolicy: corev1.DNSClusterFirst,
-		RestartPolicy: corev1.RestartPolicy(k.text("restart"))}
+		RestartPolicy: corev1.RestartPolicy(k.stringFlag("restart"))}
 	return pod, nil
 }
 
@@ -199,7 +199,7 @@ func (k *kubectl) podToRun(name string, command []string) (*corev1.Pod, error) {
 func (k *kubectl) workloadFor(pod *corev1.Pod) api.Object {
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: pod.Labels}, Spec: pod.Spec}
 	meta := metav1.ObjectMeta{Name: pod.Name, Labels: pod.Labels}
-	if k.text("generator") == "run-pod/v1" {
+	if k.stringFlag("generator") == "run-pod/v1" {
 		return pod
 	}
 	generator := "deployment/apps.v1"
@@ -215,7 +215,7 @@ func (k *kubectl) workloadFor(pod *corev1.Pod) api.Object {
 		obj = &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Template: template,
 			Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}}}
 	}
-	if k.minor() >= 12 {
+	if k.clientMinor() >= 12 {
 		k.Failf(0, "kubectl run --generator=%s is DEPRECATED and will be removed in a future version. Use kubectl run "+
 			"--generator=run-pod/v1 or kubectl create instead.", generator)
 	}

@@ -18,7 +18,7 @@ import (
 // Models kubectl scale (pkg/cmd/scale/scale.go, pkg/scale/scale.go, v0.36).
 
 func runScale(k *kubectl, args []string) error {
-	if err := required(k, "replicas"); err != nil {
+	if err := requireFlag(k, "replicas"); err != nil {
 		return err
 	}
 	dry, err := k.dryRun()
@@ -35,7 +35,7 @@ func runScale(k *kubectl, args []string) error {
 	}
 	found, notFound := k.readAll(args, false)
 	switch {
-	case len(found) > 1 && k.has("resource-version"):
+	case len(found) > 1 && k.hasFlag("resource-version"):
 		return errors.New("cannot use --resource-version with multiple resources")
 	case len(found) == 0 && notFound != nil:
 		return notFound
@@ -52,17 +52,17 @@ func runScale(k *kubectl, args []string) error {
 
 var errNotServed = &exitError{1, "Error from server (NotFound): the server could not find the requested resource"}
 
-func (k *kubectl) scale(at *info, replicas, expected int, dry dryRun) error {
+func (k *kubectl) scale(at *resourceInfo, replicas, expected int, dry dryRun) error {
 	if dry == dryClient {
-		return k.say(at.object, "scaled", dry)
+		return k.printResult(at.object, "scaled", dry)
 	}
-	if !slices.Contains(at.resource.Sub, "scale") {
+	if !slices.Contains(at.resource.Subresources, "scale") {
 		return errNotServed
 	}
 	if now := replicasOf(at.resource, at.object); expected >= 0 && now != int32(expected) {
 		return fmt.Errorf("Expected replicas to be %d, was %d", expected, now)
 	}
-	if version := k.text("resource-version"); version != "" && version != at.object.GetResourceVersion() {
+	if version := k.stringFlag("resource-version"); version != "" && version != at.object.GetResourceVersion() {
 		return fmt.Errorf("Expected resource version to be %s, was %s", version, at.object.GetResourceVersion())
 	}
 	if _, err := k.do(&api.Request{Verb: api.Patch, Resource: at.resource, Subresource: "scale", Namespace: at.namespace,
@@ -73,21 +73,21 @@ func (k *kubectl) scale(at *info, replicas, expected int, dry dryRun) error {
 	k.recordAfter(at, dry)
 	timeout, _ := k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if timeout != 0 && dry == dryNone {
-		if err := k.awaitReplicas(at, int32(replicas), k.within(timeout)); err != nil {
+		if err := k.awaitReplicas(at, int32(replicas), k.deadlineAfter(timeout)); err != nil {
 			return err
 		}
 	}
-	return k.say(at.object, "scaled", dry)
+	return k.printResult(at.object, "scaled", dry)
 }
 
 // awaitReplicas waits until the object's status reports the given number of replicas.
-func (k *kubectl) awaitReplicas(at *info, replicas int32, deadline sim.Time) error {
-	f := following{kubectl: k, at: at, deadline: deadline, see: func(e api.WatchEvent) (bool, error) {
+func (k *kubectl) awaitReplicas(at *resourceInfo, replicas int32, deadline sim.Time) error {
+	f := objectWait{kubectl: k, object: at, deadline: deadline, onEvent: func(e api.WatchEvent) (bool, error) {
 		if e.Type == api.Deleted {
 			return false, nil
 		}
-		observed, _, _ := unstructured.NestedInt64(k.content(e.Object).Object, "status", "observedGeneration")
-		now, _, _ := unstructured.NestedInt64(k.content(e.Object).Object, "status", "replicas")
+		observed, _, _ := unstructured.NestedInt64(k.toUnstructured(e.Object).Object, "status", "observedGeneration")
+		now, _, _ := unstructured.NestedInt64(k.toUnstructured(e.Object).Object, "status", "replicas")
 		return observed >= e.Object.GetGeneration() && int32(now) == replicas, nil
 	}}
 	return f.run()

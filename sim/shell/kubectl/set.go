@@ -24,12 +24,12 @@ import (
 type setter struct {
 	*kubectl
 	dry      dryRun
-	found    []*info
+	found    []*resourceInfo
 	problems []error
 }
 
 // setSubcommand adapts a setter method to a command function.
-func setting(change func(s *setter, args []string) error) action {
+func setSubcommand(change func(s *setter, args []string) error) commandFunc {
 	return func(k *kubectl, args []string) error {
 		dry, err := k.dryRun()
 		if err != nil {
@@ -43,8 +43,8 @@ var errLocal = errors.New("error: you must specify resources by --filename when 
 	"Example resource specifications include:\n   '-f rsrc.yaml'\n   '--filename=rsrc.json'")
 
 // loadTargets fetches the objects to change.
-func (s *setter) find(resources []string) error {
-	if s.is("local") && len(resources) > 0 {
+func (s *setter) loadTargets(resources []string) error {
+	if s.boolFlag("local") && len(resources) > 0 {
 		return errLocal
 	}
 	var err error
@@ -53,19 +53,19 @@ func (s *setter) find(resources []string) error {
 }
 
 func (s *setter) image(args []string) error {
-	resources, pairs, err := pairsOf(args, "image")
+	resources, pairs, err := splitResourcesAndPairs(args, "image")
 	if err != nil {
 		return err
 	}
-	if err := s.find(resources); err != nil {
+	if err := s.loadTargets(resources); err != nil {
 		return err
 	}
 	anyContainer := slices.ContainsFunc(pairs, func(p string) bool { return strings.HasPrefix(p, "*=") })
 	var wrong []error
-	if s.is("all") && s.has("selector") {
+	if s.boolFlag("all") && s.hasFlag("selector") {
 		wrong = append(wrong, errors.New("cannot set --all and --selector at the same time"))
 	}
-	if len(resources) == 0 && !s.has("filename") {
+	if len(resources) == 0 && !s.hasFlag("filename") {
 		wrong = append(wrong, errors.New("one or more resources must be specified as <resource> <name> or <resource>/<name>"))
 	}
 	if len(pairs) == 0 {
@@ -77,7 +77,7 @@ func (s *setter) image(args []string) error {
 	if len(wrong) > 0 {
 		return utilerrors.NewAggregate(wrong)
 	}
-	return s.change("image updated", "image update to pod template:", func(_ api.Object, spec *corev1.PodSpec) error {
+	return s.updatePodSpecs("image updated", "image update to pod template:", func(_ api.Object, spec *corev1.PodSpec) error {
 		for _, pair := range pairs {
 			name, image, _ := strings.Cut(pair, "=")
 			found := false
@@ -106,38 +106,38 @@ func containersOf(spec *corev1.PodSpec, pattern string) []*corev1.Container {
 }
 
 func (s *setter) resources(args []string) error {
-	if err := s.find(args); err != nil {
+	if err := s.loadTargets(args); err != nil {
 		return err
 	}
-	if s.is("all") && s.has("selector") {
+	if s.boolFlag("all") && s.hasFlag("selector") {
 		return errors.New("cannot set --all and --selector at the same time")
 	}
-	if !s.has("limits") && !s.has("requests") {
+	if !s.hasFlag("limits") && !s.hasFlag("requests") {
 		return errors.New("you must specify an update to requests or limits (in the form of --requests/--limits)")
 	}
-	limits, err := resourceList(s.text("limits"))
+	limits, err := parseResourceList(s.stringFlag("limits"))
 	if err != nil {
 		return err
 	}
-	requests, err := resourceList(s.text("requests"))
+	requests, err := parseResourceList(s.stringFlag("requests"))
 	if err != nil {
 		return err
 	}
 	const done = "resource requirements updated"
-	return s.change(done, "resources update to pod template", func(_ api.Object, spec *corev1.PodSpec) error {
-		containers := containersOf(spec, s.text("containers"))
+	return s.updatePodSpecs(done, "resources update to pod template", func(_ api.Object, spec *corev1.PodSpec) error {
+		containers := containersOf(spec, s.stringFlag("containers"))
 		for _, c := range containers {
-			c.Resources.Limits = merged(c.Resources.Limits, limits)
-			c.Resources.Requests = merged(c.Resources.Requests, requests)
+			c.Resources.Limits = mergeResourceLists(c.Resources.Limits, limits)
+			c.Resources.Requests = mergeResourceLists(c.Resources.Requests, requests)
 		}
 		if len(containers) == 0 {
-			s.problems = append(s.problems, fmt.Errorf("error: unable to find container named %s", s.text("containers")))
+			s.problems = append(s.problems, fmt.Errorf("error: unable to find container named %s", s.stringFlag("containers")))
 		}
 		return nil
 	})
 }
 
-func merged(old, more corev1.ResourceList) corev1.ResourceList {
+func mergeResourceLists(old, more corev1.ResourceList) corev1.ResourceList {
 	if len(more) == 0 {
 		return old
 	}
@@ -151,7 +151,7 @@ func merged(old, more corev1.ResourceList) corev1.ResourceList {
 }
 
 // parseResourceList parses a list such as cpu=100m,memory=256Mi.
-func resourceList(text string) (corev1.ResourceList, error) {
+func parseResourceList(text string) (corev1.ResourceList, error) {
 	if text == "" {
 		return nil, nil
 	}
@@ -175,17 +175,17 @@ func (s *setter) serviceAccount(args []string) error {
 		return errors.New("serviceaccount is required")
 	}
 	account := args[len(args)-1]
-	if err := s.find(args[:len(args)-1]); err != nil {
+	if err := s.loadTargets(args[:len(args)-1]); err != nil {
 		return err
 	}
-	return s.change("serviceaccount updated", "ServiceAccountName", func(_ api.Object, spec *corev1.PodSpec) error {
+	return s.updatePodSpecs("serviceaccount updated", "ServiceAccountName", func(_ api.Object, spec *corev1.PodSpec) error {
 		spec.ServiceAccountName = account
 		return nil
 	})
 }
 
 // updatePodSpecs applies change to the pod spec of each selected object and sends the patches.
-func (s *setter) change(done, what string, change func(api.Object, *corev1.PodSpec) error) error {
+func (s *setter) updatePodSpecs(done, what string, change func(api.Object, *corev1.PodSpec) error) error {
 	for _, at := range s.found {
 		next := at.object.DeepCopyObject().(api.Object)
 		spec := podSpecOf(next)
@@ -206,14 +206,14 @@ func (s *setter) change(done, what string, change func(api.Object, *corev1.PodSp
 
 // send patches a changed object. what describes the change in error messages. If it is "", errors are returned as is
 // and the patch is sent even if it is empty.
-func (s *setter) send(at *info, next api.Object, done, what string) error {
+func (s *setter) send(at *resourceInfo, next api.Object, done, what string) error {
 	s.record(next)
 	patch, err := strategicpatch.CreateTwoWayMergePatch(encodeJSON(at.object), encodeJSON(next), next)
 	if err != nil || what != "" && bytes.Equal(patch, []byte("{}")) {
 		return err
 	}
-	if s.is("local") || s.dry == dryClient {
-		return s.say(next, done, s.dry)
+	if s.boolFlag("local") || s.dry == dryClient {
+		return s.printResult(next, done, s.dry)
 	}
 	sent, err := s.patch(at, types.StrategicMergePatchType, patch, s.dry)
 	if err != nil && what != "" {
@@ -222,7 +222,7 @@ func (s *setter) send(at *info, next api.Object, done, what string) error {
 	if err != nil {
 		return err
 	}
-	return s.say(sent, done, s.dry)
+	return s.printResult(sent, done, s.dry)
 }
 
 // podSpecOf returns the spec of a pod or of an object's pod template, or nil if there is none.

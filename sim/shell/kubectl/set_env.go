@@ -17,9 +17,9 @@ import (
 
 func (s *setter) env(args []string) error {
 	resources, pairs := args, []string(nil)
-	if i := slices.IndexFunc(args, isEnv); i >= 0 {
+	if i := slices.IndexFunc(args, isEnvArgument); i >= 0 {
 		resources, pairs = args[:i], args[i:]
-		if !slices.ContainsFunc(pairs, isEnv) || slices.ContainsFunc(pairs, func(a string) bool { return !isEnv(a) }) {
+		if !slices.ContainsFunc(pairs, isEnvArgument) || slices.ContainsFunc(pairs, func(a string) bool { return !isEnvArgument(a) }) {
 			return fmt.Errorf("all resources must be specified before environment changes: %s", strings.Join(args, " "))
 		}
 	}
@@ -28,17 +28,17 @@ func (s *setter) env(args []string) error {
 	switch {
 	case err != nil:
 		return err
-	case s.is("all") && s.has("selector"):
+	case s.boolFlag("all") && s.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case len(resources) == 0 && !s.has("filename"):
+	case len(resources) == 0 && !s.hasFlag("filename"):
 		return errors.New("one or more resources must be specified as <resource> <name> or <resource>/<name>")
-	case s.is("list") && s.has("output"):
+	case s.boolFlag("list") && s.hasFlag("output"):
 		return errors.New("--list and --output may not be specified together")
-	case s.has("keys") && !s.has("from"):
+	case s.hasFlag("keys") && !s.hasFlag("from"):
 		return errors.New("when specifying --keys, a configmap or secret must be provided with --from")
 	}
-	if s.has("from") {
-		found, err := s.readAll([]string{s.text("from")}, s.is("all"))
+	if s.hasFlag("from") {
+		found, err := s.readAll([]string{s.stringFlag("from")}, s.boolFlag("all"))
 		if err != nil {
 			return err
 		}
@@ -51,20 +51,20 @@ func (s *setter) env(args []string) error {
 		}
 	}
 	for i := range vars {
-		vars[i].Name = s.text("prefix") + vars[i].Name
+		vars[i].Name = s.stringFlag("prefix") + vars[i].Name
 	}
-	if err := s.find(resources); err != nil {
+	if err := s.loadTargets(resources); err != nil {
 		return err
 	}
-	if s.is("list") {
+	if s.boolFlag("list") {
 		s.dry = dryClient // --list must not modify anything
 	}
-	return s.change("env updated", "env update to pod template:", func(obj api.Object, spec *corev1.PodSpec) error {
+	return s.updatePodSpecs("env updated", "env update to pod template:", func(obj api.Object, spec *corev1.PodSpec) error {
 		return s.setEnv(obj, spec, vars, removed)
 	})
 }
 
-func isEnv(arg string) bool {
+func isEnvArgument(arg string) bool {
 	return strings.Contains(arg, "=") || strings.HasSuffix(arg, "-") && arg != "-" || arg == "-"
 }
 
@@ -121,20 +121,20 @@ func (s *setter) envFrom(obj api.Object) ([]corev1.EnvVar, error) {
 }
 
 func (s *setter) setEnv(obj api.Object, spec *corev1.PodSpec, vars []corev1.EnvVar, removed []string) error {
-	containers := containersOf(spec, s.text("containers"))
+	containers := containersOf(spec, s.stringFlag("containers"))
 	if len(containers) == 0 {
 		s.Failf(0, "Warning: %s/%s does not have any containers matching %q", api.ResourceOf(obj).GVK.Kind, obj.GetName(),
-			s.text("containers"))
+			s.stringFlag("containers"))
 	}
 	for _, c := range containers {
 		for _, old := range c.Env {
 			set := slices.ContainsFunc(vars, func(v corev1.EnvVar) bool { return v.Name == old.Name })
-			if set && !s.is("overwrite") {
+			if set && !s.boolFlag("overwrite") {
 				return fmt.Errorf("'%s' already has a value (%s), and --overwrite is false", old.Name, old.Value)
 			}
 		}
 		c.Env = updatedEnv(c.Env, vars, removed)
-		if s.is("list") {
+		if s.boolFlag("list") {
 			s.listEnv(obj, c)
 		}
 	}

@@ -25,7 +25,7 @@ func (s *setter) selector(args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.find(args[:len(args)-1]); err != nil {
+	if err := s.loadTargets(args[:len(args)-1]); err != nil {
 		return err
 	}
 	for _, at := range s.found {
@@ -37,7 +37,7 @@ func (s *setter) selector(args []string) error {
 			return fmt.Errorf("match expression %v not supported on this object", selector.MatchExpressions)
 		}
 		service.Spec.Selector = selector.MatchLabels
-		if version := s.text("resource-version"); version != "" {
+		if version := s.stringFlag("resource-version"); version != "" {
 			at.object = at.object.DeepCopyObject().(api.Object)
 			at.object.SetResourceVersion("")
 			service.ResourceVersion = version
@@ -50,15 +50,15 @@ func (s *setter) selector(args []string) error {
 }
 
 func (s *setter) subject(args []string) error {
-	if err := s.find(args); err != nil {
+	if err := s.loadTargets(args); err != nil {
 		return err
 	}
 	switch {
-	case s.is("local") && s.dry == dryServer:
+	case s.boolFlag("local") && s.dry == dryServer:
 		return errors.New("cannot specify --local and --dry-run=server - did you mean --dry-run=client?")
-	case s.is("all") && s.has("selector"):
+	case s.boolFlag("all") && s.hasFlag("selector"):
 		return errors.New("cannot set --all and --selector at the same time")
-	case !s.has("user") && !s.has("group") && !s.has("serviceaccount"):
+	case !s.hasFlag("user") && !s.hasFlag("group") && !s.hasFlag("serviceaccount"):
 		return errors.New("you must specify at least one value of user, group or serviceaccount")
 	}
 	more, err := s.subjectsToAdd()

@@ -18,7 +18,7 @@ import (
 // Models kubectl taint (pkg/cmd/taint, v0.36).
 
 // taintChange holds the taints that kubectl taint adds to and removes from each node.
-type tainting struct {
+type taintChange struct {
 	add, remove []corev1.Taint
 	overwrite   bool
 }
@@ -49,14 +49,14 @@ func runTaint(k *kubectl, args []string) error {
 	if err != nil {
 		return helpf("taint", "%v", err)
 	}
-	t.overwrite = k.is("overwrite")
+	t.overwrite = k.boolFlag("overwrite")
 	if err := k.checkTaint(resources, t); err != nil {
 		return err
 	}
-	_, err = k.visit(resources, false, func(at *info) error {
+	_, err = k.visit(resources, false, func(at *resourceInfo) error {
 		node := at.object.(*corev1.Node)
 		next := node.DeepCopy()
-		done, err := t.change(next)
+		done, err := t.apply(next)
 		if err != nil {
 			return err
 		}
@@ -68,12 +68,12 @@ func runTaint(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		return k.say(sent, done, dry)
+		return k.printResult(sent, done, dry)
 	})
 	return err
 }
 
-func (k *kubectl) checkTaint(resources []string, t *tainting) error {
+func (k *kubectl) checkTaint(resources []string, t *taintChange) error {
 	kind, _, _ := strings.Cut(resources[0], "/")
 	res, err := k.resourceOf(kind)
 	if err != nil {
@@ -90,12 +90,12 @@ func (k *kubectl) checkTaint(resources []string, t *tainting) error {
 			}
 		}
 	}
-	selected := k.is("all") || k.has("selector")
+	selected := k.boolFlag("all") || k.hasFlag("selector")
 	switch {
 	case len(both) > 0:
 		return fmt.Errorf("can not both modify and remove the following taint(s) in the same command: %s",
 			strings.Join(both, ", "))
-	case k.is("all") && k.has("selector"):
+	case k.boolFlag("all") && k.hasFlag("selector"):
 		return errors.New("setting 'all' parameter with a non empty selector is prohibited")
 	case !selected && len(resources) < 2:
 		return errors.New("at least one resource name must be specified since 'all' parameter is not set")
@@ -104,8 +104,8 @@ func (k *kubectl) checkTaint(resources []string, t *tainting) error {
 }
 
 // parseTaints parses KEY=VALUE:EFFECT, KEY:EFFECT, KEY:EFFECT- and KEY-.
-func parseTaints(specs []string) (*tainting, error) {
-	t := &tainting{}
+func parseTaints(specs []string) (*taintChange, error) {
+	t := &taintChange{}
 	for _, spec := range specs {
 		bare, removes := strings.CutSuffix(spec, "-")
 		taint, err := parseTaint(bare)
@@ -155,7 +155,7 @@ func parseTaint(spec string) (corev1.Taint, error) {
 }
 
 // apply updates a node's taints and returns the operation to print, such as "tainted".
-func (t *tainting) change(node *corev1.Node) (done string, err error) {
+func (t *taintChange) apply(node *corev1.Node) (done string, err error) {
 	var existing []string
 	taints := slices.Clone(t.add)
 	for i := range node.Spec.Taints {

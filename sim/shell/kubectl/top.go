@@ -22,7 +22,7 @@ func runTop(k *kubectl, args []string) error {
 	if len(args) == 0 {
 		return needsSubcommand(k, args)
 	}
-	sortBy := k.text("sort-by")
+	sortBy := k.stringFlag("sort-by")
 	if sortBy != "" && sortBy != "cpu" && sortBy != "memory" {
 		return usagef("--sort-by accepts only cpu or memory")
 	}
@@ -41,7 +41,7 @@ func runTop(k *kubectl, args []string) error {
 	switch {
 	case len(args) > 2:
 		return helpf("top "+kind, "%s [NAME | -l label]", kind)
-	case len(args) == 2 && k.has("selector"):
+	case len(args) == 2 && k.hasFlag("selector"):
 		return usagef("only one of NAME or %s can be provided", selector)
 	}
 	return top(strings.Join(args[1:], ""))
@@ -49,7 +49,7 @@ func runTop(k *kubectl, args []string) error {
 
 // queryMetrics queries the metrics API. The real kubectl detects a missing API through discovery; ksim infers it from
 // the response status.
-func (k *kubectl) measure(q metrics.Query) ([]metrics.Metrics, error) {
+func (k *kubectl) queryMetrics(q metrics.Query) ([]metrics.Metrics, error) {
 	absent := false
 	found, err := q.Get(func(r *api.Request) (*api.Response, error) {
 		resp, err := k.do(r)
@@ -63,23 +63,23 @@ func (k *kubectl) measure(q metrics.Query) ([]metrics.Metrics, error) {
 }
 
 // usageRow is a row of kubectl top: the resource usage of a node, pod or container.
-type consumption struct {
-	names        string // the leading name cells, separated by tabs
-	milli, bytes int64
-	parts        []consumption // for a pod, the rows of its containers
+type usageRow struct {
+	names                 string // the leading name cells, separated by tabs
+	milliCPU, memoryBytes int64
+	containers            []usageRow // for a pod, the rows of its containers
 }
 
-func consumed(names string, usage corev1.ResourceList) consumption {
-	return consumption{names: names, milli: usage.Cpu().MilliValue(), bytes: usage.Memory().Value()}
+func newUsageRow(names string, usage corev1.ResourceList) usageRow {
+	return usageRow{names: names, milliCPU: usage.Cpu().MilliValue(), memoryBytes: usage.Memory().Value()}
 }
 
-func (k *kubectl) sortUsage(list []consumption) {
-	slices.SortStableFunc(list, func(a, b consumption) int {
-		switch k.text("sort-by") {
+func (k *kubectl) sortUsage(list []usageRow) {
+	slices.SortStableFunc(list, func(a, b usageRow) int {
+		switch k.stringFlag("sort-by") {
 		case "cpu":
-			return cmp.Compare(b.milli, a.milli)
+			return cmp.Compare(b.milliCPU, a.milliCPU)
 		case "memory":
-			return cmp.Compare(b.bytes, a.bytes)
+			return cmp.Compare(b.memoryBytes, a.memoryBytes)
 		}
 		return strings.Compare(a.names, b.names)
 	})
@@ -90,7 +90,7 @@ func (k *kubectl) topNodes(name string) error {
 	if err != nil {
 		return err
 	}
-	found, err := k.measure(metrics.Query{Resource: "nodes", Name: name, Labels: k.text("selector")})
+	found, err := k.queryMetrics(metrics.Query{Resource: "nodes", Name: name, Labels: k.stringFlag("selector")})
 	if err != nil {
 		return err
 	}
@@ -101,31 +101,31 @@ func (k *kubectl) topNodes(name string) error {
 	if err != nil {
 		return err
 	}
-	var list []consumption
+	var list []usageRow
 	var silent []string
 	room := map[string]corev1.ResourceList{}
 	for _, obj := range nodes {
 		node := obj.(*corev1.Node)
 		room[node.Name] = node.Status.Allocatable
-		if k.is("show-capacity") {
+		if k.boolFlag("show-capacity") {
 			room[node.Name] = node.Status.Capacity
 		}
 		if at := slices.IndexFunc(found, func(m metrics.Metrics) bool { return m.Name == node.Name }); at >= 0 {
-			list = append(list, consumed(node.Name, found[at].Usage))
+			list = append(list, newUsageRow(node.Name, found[at].Usage))
 		} else if name == "" {
 			silent = append(silent, node.Name)
 		}
 	}
 	k.sortUsage(list)
-	w := output.Tabs(k.Stdout)
+	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
-	if !k.is("no-headers") {
+	if !k.boolFlag("no-headers") {
 		fmt.Fprint(w, "NAME\tCPU(cores)\tCPU(%)\tMEMORY(bytes)\tMEMORY(%)\n")
 	}
 	for _, u := range list {
-		of := consumed("", room[u.names])
-		fmt.Fprintf(w, "%s\t%dm\t%d%%\t%dMi\t%d%%\n", u.names, u.milli, u.milli*100/max(of.milli, 1), u.bytes>>20,
-			u.bytes*100/max(of.bytes, 1))
+		of := newUsageRow("", room[u.names])
+		fmt.Fprintf(w, "%s\t%dm\t%d%%\t%dMi\t%d%%\n", u.names, u.milliCPU, u.milliCPU*100/max(of.milliCPU, 1), u.memoryBytes>>20,
+			u.memoryBytes*100/max(of.memoryBytes, 1))
 	}
 	for _, node := range silent {
 		fmt.Fprint(w, node+strings.Repeat("\t<unknown>", 4)+"\n")
@@ -134,8 +134,8 @@ func (k *kubectl) topNodes(name string) error {
 }
 
 func (k *kubectl) topPods(name string) error {
-	found, err := k.measure(metrics.Query{Resource: "pods", Namespace: k.scopeOf(api.Pods), Name: name,
-		Labels: k.text("selector"), Fields: k.text("field-selector")})
+	found, err := k.queryMetrics(metrics.Query{Resource: "pods", Namespace: k.scopeOf(api.Pods), Name: name,
+		Labels: k.stringFlag("selector"), Fields: k.stringFlag("field-selector")})
 	if err != nil {
 		return err
 	}
@@ -143,46 +143,46 @@ func (k *kubectl) topPods(name string) error {
 		return k.noPodMetrics()
 	}
 	head := "NAME"
-	if k.is("containers") {
+	if k.boolFlag("containers") {
 		head = "POD\tNAME"
 	}
-	if k.is("all-namespaces") {
+	if k.boolFlag("all-namespaces") {
 		head = "NAMESPACE\t" + head
 	}
-	var list []consumption
-	var total consumption
+	var list []usageRow
+	var total usageRow
 	for _, m := range found {
-		pod := consumption{names: m.Name}
-		if k.is("all-namespaces") {
+		pod := usageRow{names: m.Name}
+		if k.boolFlag("all-namespaces") {
 			pod.names = m.Namespace + "\t" + m.Name
 		}
 		for _, c := range m.Containers {
-			part := consumed(pod.names+"\t"+c.Name, c.Usage)
-			pod.milli = pod.milli + part.milli
-			pod.bytes = pod.bytes + part.bytes
-			pod.parts = append(pod.parts, part)
+			part := newUsageRow(pod.names+"\t"+c.Name, c.Usage)
+			pod.milliCPU = pod.milliCPU + part.milliCPU
+			pod.memoryBytes = pod.memoryBytes + part.memoryBytes
+			pod.containers = append(pod.containers, part)
 		}
 		list = append(list, pod)
-		total.milli = total.milli + pod.milli
-		total.bytes = total.bytes + pod.bytes
+		total.milliCPU = total.milliCPU + pod.milliCPU
+		total.memoryBytes = total.memoryBytes + pod.memoryBytes
 	}
 	k.sortUsage(list)
-	w := output.Tabs(k.Stdout)
+	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
-	if !k.is("no-headers") {
+	if !k.boolFlag("no-headers") {
 		fmt.Fprint(w, head+"\tCPU(cores)\tMEMORY(bytes)\n")
 	}
 	for _, pod := range list {
-		k.sortUsage(pod.parts)
-		if !k.is("containers") {
-			pod.parts = []consumption{pod}
+		k.sortUsage(pod.containers)
+		if !k.boolFlag("containers") {
+			pod.containers = []usageRow{pod}
 		}
-		for _, u := range pod.parts {
-			fmt.Fprintf(w, "%s\t%dm\t%dMi\n", u.names, u.milli, u.bytes>>20)
+		for _, u := range pod.containers {
+			fmt.Fprintf(w, "%s\t%dm\t%dMi\n", u.names, u.milliCPU, u.memoryBytes>>20)
 		}
 	}
-	if indent := strings.Repeat("\t", strings.Count(head, "\t")+1); k.is("sum") {
-		fmt.Fprintf(w, "%s________\t________\n%[1]s%dm\t%dMi\n", indent, total.milli, total.bytes>>20)
+	if indent := strings.Repeat("\t", strings.Count(head, "\t")+1); k.boolFlag("sum") {
+		fmt.Fprintf(w, "%s________\t________\n%[1]s%dm\t%dMi\n", indent, total.milliCPU, total.memoryBytes>>20)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (k *kubectl) noPodMetrics() error {
 		return err
 	case len(pods) > 0:
 		return errors.New("metrics not available yet")
-	case k.is("all-namespaces"):
+	case k.boolFlag("all-namespaces"):
 		k.Failf(0, "No resources found")
 	default:
 		k.Failf(0, "No resources found in %s namespace.", k.namespace)
@@ -209,7 +209,7 @@ func (k *kubectl) noPodMetrics() error {
 
 // metricsResource returns the metrics API resource that a kubectl get argument names, such as podmetrics or
 // nodes.metrics.k8s.io. It returns nil if there is no match or the cluster has no metrics API.
-func (k *kubectl) ofMetrics(plain, group string) *api.Resource {
+func (k *kubectl) metricsResource(plain, group string) *api.Resource {
 	for _, of := range [...]*api.Resource{api.Pods, api.Nodes} {
 		gvk := schema.FromAPIVersionAndKind(metrics.GroupVersion, of.GVK.Kind+"Metrics")
 		inGroup := strings.TrimPrefix(group, gvk.Version+".") == metrics.Group
@@ -225,10 +225,10 @@ func (k *kubectl) ofMetrics(plain, group string) *api.Resource {
 }
 
 // fetchMetrics implements fetchTarget for resources of the metrics API.
-func (k *kubectl) findMetrics(t target) (group, error) {
+func (k *kubectl) fetchMetrics(t resourceTarget) (fetchResult, error) {
 	table, err := metrics.Query{Resource: t.resource.Plural, Namespace: k.scopeOf(t.resource), Name: t.name,
-		Labels: k.text("selector"), Fields: k.text("field-selector")}.Table(k.do)
-	found := group{resource: t.resource, table: table}
+		Labels: k.stringFlag("selector"), Fields: k.stringFlag("field-selector")}.Table(k.do)
+	found := fetchResult{resource: t.resource, table: table}
 	for i := 0; err == nil && i < len(table.Rows); i++ {
 		found.objects = append(found.objects, table.Rows[i].Object.Object.(api.Object))
 	}

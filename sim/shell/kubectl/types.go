@@ -18,18 +18,18 @@ import (
 // serverRelease returns the release of the server that last responded, falling back to the discovery cache and then to
 // the cluster's initial release. It determines server-side behavior such as types, versions and tables. Client-side
 // behavior follows clientRelease.
-func (k *kubectl) release() *api.Release {
-	if k.served == nil {
-		k.served = k.remembered()
+func (k *kubectl) serverRelease() *api.Release {
+	if k.knownServerRelease == nil {
+		k.knownServerRelease = k.cachedRelease()
 	}
-	if k.served == nil {
-		k.served = k.installed()
+	if k.knownServerRelease == nil {
+		k.knownServerRelease = k.initialRelease()
 	}
-	return k.served
+	return k.knownServerRelease
 }
 
 // initialRelease returns the release with which the cluster was created.
-func (k *kubectl) installed() *api.Release {
+func (k *kubectl) initialRelease() *api.Release {
 	release, err := api.ParseRelease(admin.Of(k.Env).Spec().Kubernetes)
 	if err != nil {
 		panic(err) // cannot fail: the cluster was created with this release
@@ -39,69 +39,69 @@ func (k *kubectl) installed() *api.Release {
 
 // refreshDiscovery repeats discovery after a type was not found, and reports whether the server's minor release has
 // changed.
-func (k *kubectl) renewed() bool {
-	before := k.release().Minor
+func (k *kubectl) refreshDiscovery() bool {
+	before := k.serverRelease().Minor
 	_, err := k.do(&api.Request{Verb: api.Get, Path: "/version"})
-	return err == nil && k.release().Minor != before
+	return err == nil && k.serverRelease().Minor != before
 }
 
 // IsVersionedName reports whether a program name, such as kubectl-1.32, selects a specific kubectl release.
-func IsRelease(name string) bool {
+func IsVersionedName(name string) bool {
 	version, found := strings.CutPrefix(name, "kubectl-")
 	_, err := api.ParseRelease(version)
 	return found && err == nil
 }
 
 // clientRelease returns kubectl's own release, taken from the program name or else from the machine's package.
-func (k *kubectl) own() *api.Release {
-	if k.program == nil {
+func (k *kubectl) clientRelease() *api.Release {
+	if k.knownClientRelease == nil {
 		version, _ := strings.CutPrefix(k.Args[0], "kubectl-")
 		if named, err := api.ParseRelease(version); err == nil {
-			k.program = named
-		} else if k.program = packages.Release(k.Env.Machine, "kubectl"); k.program == nil {
-			k.program = k.installed()
+			k.knownClientRelease = named
+		} else if k.knownClientRelease = packages.Release(k.Env.Machine, "kubectl"); k.knownClientRelease == nil {
+			k.knownClientRelease = k.initialRelease()
 		}
 	}
-	return k.program
+	return k.knownClientRelease
 }
 
-func (k *kubectl) minor() int { return k.own().Minor }
+func (k *kubectl) clientMinor() int { return k.clientRelease().Minor }
 
 // customResources returns the resources defined by CustomResourceDefinitions, fetching them on first use.
-func (k *kubectl) custom() ([]*api.Resource, error) {
-	if !k.asked {
+func (k *kubectl) customResources() ([]*api.Resource, error) {
+	if !k.crdsFetched {
 		made, err := api.CustomResources(k.proc, k.client)
 		if err != nil {
 			return nil, err
 		}
-		k.made, k.asked = made, true
+		k.crdResources, k.crdsFetched = made, true
 	}
-	return k.made, nil
+	return k.crdResources, nil
 }
 
 // mapping returns the server's mapping for a group, version and kind, or nil if the server does not serve it.
 func (k *kubectl) mapping(gvk schema.GroupVersionKind) (*api.Mapping, error) {
-	if m := k.release().Mapping(gvk); m != nil {
+	if m := k.serverRelease().Mapping(gvk); m != nil {
 		return m, nil
 	}
-	custom, err := k.custom()
+	custom, err := k.customResources()
 	if err != nil {
 		return nil, err
 	}
-	if made := k.release().CustomMapping(custom, gvk); made != nil || !k.renewed() {
+	if made := k.serverRelease().CustomMapping(custom, gvk); made != nil || !k.refreshDiscovery() {
 		return made, nil
 	}
-	return k.release().Mapping(gvk), nil
+	return k.serverRelease().Mapping(gvk), nil
 }
 
 // resourceOf resolves a resource name, short name or kind as typed by the user.
 func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
-	k.mapped = true
+	k.usesDiscovery = true
 	plain, group, dotted := strings.Cut(strings.ToLower(word), ".")
-	if res := cmp.Or(k.inVersion(plain, group), k.release().ResourceFor(word)); res != nil {
+	if res := cmp.Or(k.resourceInVersion(plain, group), k.serverRelease().ResourceFor(word)); res != nil {
 		return res, nil
 	}
-	custom, err := k.custom()
+	custom, err := k.customResources()
 	if err != nil {
 		return nil, err
 	}
@@ -116,15 +116,15 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 				group == res.GVK.Version+"."+res.GVK.Group) {
 				return res, nil
 			}
-			if v := res.Definition.Served(version); called && v != nil && ofVersion == res.GVK.Group {
+			if v := res.Definition.ServedVersion(version); called && v != nil && ofVersion == res.GVK.Group {
 				return api.CustomResource(res.Definition, v), nil
 			}
 		}
 	}
-	if res := k.ofMetrics(plain, group); res != nil {
+	if res := k.metricsResource(plain, group); res != nil {
 		return res, nil
 	}
-	if k.renewed() {
+	if k.refreshDiscovery() {
 		return k.resourceOf(word)
 	}
 	return nil, noSuchType(plain)
@@ -133,15 +133,15 @@ func (k *kubectl) resourceOf(word string) (*api.Resource, error) {
 // resourceInVersion resolves a built-in resource name qualified with a version or another group, such as
 // hpa.v1.autoscaling or events.events.k8s.io. It returns nil for any other name. On a match, kubectl uses that version
 // for the rest of the command.
-func (k *kubectl) inVersion(plain, group string) *api.Resource {
-	res := k.release().ResourceFor(plain)
+func (k *kubectl) resourceInVersion(plain, group string) *api.Resource {
+	res := k.serverRelease().ResourceFor(plain)
 	if res == nil || group == "" {
 		return nil
 	}
-	for _, version := range k.release().Versions(res) {
+	for _, version := range k.serverRelease().Versions(res) {
 		gvk := schema.FromAPIVersionAndKind(version, res.GVK.Kind)
 		if group == gvk.Version+"."+gvk.Group || group == gvk.Group && group != res.GVK.Group {
-			k.versions = append(k.versions, k.release().Mapping(gvk))
+			k.requestedVersions = append(k.requestedVersions, k.serverRelease().Mapping(gvk))
 			return res
 		}
 	}
@@ -150,8 +150,8 @@ func (k *kubectl) inVersion(plain, group string) *api.Resource {
 
 // versionOf returns the version of a resource that the user named explicitly, or nil.
 func (k *kubectl) versionOf(res *api.Resource) *api.Mapping {
-	if i := slices.IndexFunc(k.versions, func(m *api.Mapping) bool { return m.Resource == res }); i >= 0 {
-		return k.versions[i]
+	if i := slices.IndexFunc(k.requestedVersions, func(m *api.Mapping) bool { return m.Resource == res }); i >= 0 {
+		return k.requestedVersions[i]
 	}
 	return nil
 }
@@ -161,20 +161,20 @@ func noSuchType(word string) error { return usagef("the server doesn't have a re
 
 // resourcesIn returns the resources in a category such as "all". The result is empty if the name is not a category.
 func (k *kubectl) resourcesIn(category string) ([]*api.Resource, error) {
-	k.mapped = true
+	k.usesDiscovery = true
 	var in []*api.Resource
 	if category == "all" && k.proc.Kernel().Broken("category all") {
 		return api.Resources(), nil
 	}
 	for _, res := range api.ResourcesIn(category) {
-		if k.release().Serves(res) {
+		if k.serverRelease().Serves(res) {
 			in = append(in, res)
 		}
 	}
-	if k.release().ResourceFor(category) != nil {
+	if k.serverRelease().ResourceFor(category) != nil {
 		return in, nil
 	}
-	custom, err := k.custom()
+	custom, err := k.customResources()
 	for _, res := range custom {
 		if slices.Contains(res.Categories, category) {
 			in = append(in, res)
@@ -192,15 +192,15 @@ func typeName(res *api.Resource) string {
 }
 
 // resourceTarget refers to one object or, if name is "", to all objects of a resource.
-type target struct {
+type resourceTarget struct {
 	resource  *api.Resource
 	name      string
 	namespace string // "" means the command's namespace
 }
 
 // parseTargets parses arguments of the forms TYPE NAME..., TYPE/NAME... and TYPE,TYPE.
-func (k *kubectl) targets(args []string) ([]target, error) {
-	var list []target
+func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
+	var list []resourceTarget
 	if slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "/") }) {
 		for _, a := range args {
 			kind, name, ok := strings.Cut(a, "/")
@@ -213,7 +213,7 @@ func (k *kubectl) targets(args []string) ([]target, error) {
 			if err != nil {
 				return nil, err
 			}
-			list = append(list, target{resource: res, name: name})
+			list = append(list, resourceTarget{resource: res, name: name})
 		}
 		return list, nil
 	}
@@ -235,10 +235,10 @@ func (k *kubectl) targets(args []string) ([]target, error) {
 	}
 	for _, res := range resources {
 		if len(args) == 1 {
-			list = append(list, target{resource: res})
+			list = append(list, resourceTarget{resource: res})
 		}
 		for _, name := range args[1:] {
-			list = append(list, target{resource: res, name: name})
+			list = append(list, resourceTarget{resource: res, name: name})
 		}
 	}
 	return list, nil

@@ -18,45 +18,45 @@ import (
 var errTimedOut = errors.New("timed out waiting for the condition")
 
 // relistDelay is the minimum delay before listing again after a watch ends (client-go tools/cache/reflector.go).
-const relistPause = 800 * time.Millisecond
+const relistDelay = 800 * time.Millisecond
 
 // noDeadline is a deadline that is never reached.
-const never = sim.Time(math.MaxInt64)
+const noDeadline = sim.Time(math.MaxInt64)
 
 // objectWait waits until one object satisfies a condition, using list and watch.
-type following struct {
+type objectWait struct {
 	*kubectl
-	at       *info
+	object   *resourceInfo
 	deadline sim.Time
-	absent   func() (done bool, err error)            // if not nil, called when the first list does not contain the object
-	see      func(event api.WatchEvent) (bool, error) // called for each change; returning true or an error ends the wait
+	onAbsent func() (done bool, err error)            // if not nil, called when the first list does not contain the object
+	onEvent  func(event api.WatchEvent) (bool, error) // called for each change; returning true or an error ends the wait
 	version  string                                   // the last resourceVersion seen
 }
 
 // deadlineAfter converts a timeout to a deadline. A timeout of 0 means no deadline.
-func (k *kubectl) within(timeout time.Duration) sim.Time {
+func (k *kubectl) deadlineAfter(timeout time.Duration) sim.Time {
 	if timeout == 0 {
-		return never
+		return noDeadline
 	}
 	return k.proc.Now().Add(timeout)
 }
 
 // run lists and watches the object until onEvent or onAbsent ends the wait, or the deadline passes.
-func (f *following) run() error {
+func (f *objectWait) run() error {
 	for first := true; ; first = false {
 		limited := *f.kubectl
-		if f.deadline != never {
+		if f.deadline != noDeadline {
 			limited.timeout = max(f.deadline.Sub(f.proc.Now()), 1)
 		}
-		resp, err := limited.do(&api.Request{Verb: api.List, Resource: f.at.resource, Namespace: f.at.namespace,
-			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.at.name)})
+		resp, err := limited.do(&api.Request{Verb: api.List, Resource: f.object.resource, Namespace: f.object.namespace,
+			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)})
 		if api.IsNotFound(err) { // the resource type is no longer served, so the object is gone
-			if done, err := f.compare(nil, f.version == ""); done || err != nil {
+			if done, err := f.processList(nil, f.version == ""); done || err != nil {
 				return err
 			}
 		}
 		if err == nil {
-			if done, err := f.compare(resp.Items, first); done || err != nil {
+			if done, err := f.processList(resp.Items, first); done || err != nil {
 				return err
 			}
 			if done, err := f.watch(resp.ResourceVersion); done || err != nil {
@@ -66,41 +66,41 @@ func (f *following) run() error {
 		if f.proc.Now() >= f.deadline {
 			return errTimedOut
 		}
-		f.proc.Sleep(min(relistPause, f.deadline.Sub(f.proc.Now())))
+		f.proc.Sleep(min(relistDelay, f.deadline.Sub(f.proc.Now())))
 	}
 }
 
 // processList delivers an event if a list result differs from the last state seen.
-func (f *following) compare(items []api.Object, first bool) (done bool, err error) {
+func (f *objectWait) processList(items []api.Object, first bool) (done bool, err error) {
 	switch {
 	case len(items) > 0 && items[0].GetResourceVersion() != f.version:
-		return f.show(api.WatchEvent{Type: api.Added, Object: items[0]})
-	case len(items) == 0 && first && f.absent != nil:
-		return f.absent()
+		return f.deliver(api.WatchEvent{Type: api.Added, Object: items[0]})
+	case len(items) == 0 && first && f.onAbsent != nil:
+		return f.onAbsent()
 	case len(items) == 0 && f.version != "":
-		return f.show(api.WatchEvent{Type: api.Deleted})
+		return f.deliver(api.WatchEvent{Type: api.Deleted})
 	}
 	return false, nil
 }
 
-func (f *following) show(event api.WatchEvent) (done bool, err error) {
+func (f *objectWait) deliver(event api.WatchEvent) (done bool, err error) {
 	f.version = ""
 	if event.Type != api.Deleted {
 		f.version = event.Object.GetResourceVersion()
 	}
-	return f.see(event)
+	return f.onEvent(event)
 }
 
 // watch delivers the object's events from the given resourceVersion until the watch ends.
-func (f *following) watch(from string) (done bool, err error) {
+func (f *objectWait) watch(from string) (done bool, err error) {
 	events := sim.NewQueue[*api.WatchEvent](f.proc.Kernel())
-	cancel := f.client.Watch(&api.Request{Verb: api.Watch, Resource: f.at.resource, Namespace: f.at.namespace,
-		ResourceVersion: from, FieldSelector: fields.OneTermEqualSelector("metadata.name", f.at.name)},
+	cancel := f.client.Watch(&api.Request{Verb: api.Watch, Resource: f.object.resource, Namespace: f.object.namespace,
+		ResourceVersion: from, FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)},
 		func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
 	defer cancel()
 	for {
 		wait := sim.Forever
-		if f.deadline != never {
+		if f.deadline != noDeadline {
 			wait = max(f.deadline.Sub(f.proc.Now()), 0)
 		}
 		event, came := events.Get(f.proc, wait)
@@ -112,7 +112,7 @@ func (f *following) watch(from string) (done bool, err error) {
 		case event.Type == api.Bookmark:
 			continue
 		}
-		if done, err := f.show(*event); done || err != nil {
+		if done, err := f.deliver(*event); done || err != nil {
 			return true, err
 		}
 	}

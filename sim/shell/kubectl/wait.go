@@ -17,35 +17,35 @@ import (
 // Models kubectl wait (pkg/cmd/wait, v0.36): all objects share one timeout.
 
 // maxWaitTime is the timeout that kubectl uses for an unlimited wait: one week.
-const aWeek = 7 * 24 * time.Hour
+const maxWaitTime = 7 * 24 * time.Hour
 
 // multipleForSince is the first minor release in which --for may be repeated.
-const waitsForSeveral = 36
+const multipleForSince = 36
 
 // waiter is the state of one kubectl wait.
 type waiter struct {
 	*kubectl
-	timeout  time.Duration
-	deadline sim.Time
-	checks   []waitCheck
-	forAll   []string
+	timeout   time.Duration
+	deadline  sim.Time
+	checks    []waitCheck
+	forValues []string
 }
 
 // waitCheck is one parsed --for value: deletion, creation, or a condition on the object's state.
 type waitCheck struct {
-	kind string // "delete", "create" or "state"
-	met  func(obj *unstructured.Unstructured) (bool, error)
+	kind  string // "delete", "create" or "state"
+	isMet func(obj *unstructured.Unstructured) (bool, error)
 }
 
 func runWait(k *kubectl, args []string) error {
 	w := &waiter{kubectl: k}
-	w.forAll, _ = k.flags.GetStringArray("for")   // cannot fail: the command defines this flag
-	w.timeout, _ = k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	if err := w.parse(); err != nil {
+	w.forValues, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
+	w.timeout, _ = k.flags.GetDuration("timeout")  // cannot fail: the command defines this flag
+	if err := w.parseConditions(); err != nil {
 		return err
 	}
 	if w.timeout < 0 {
-		w.timeout = aWeek
+		w.timeout = maxWaitTime
 	}
 	w.deadline = k.proc.Now().Add(w.timeout)
 	if w.waitsFor("create") {
@@ -66,18 +66,18 @@ func (w *waiter) waitsFor(kind string) bool {
 
 // visitAll waits for each selected object in turn. With --for=delete, an object that does not exist counts as deleted.
 func (w *waiter) visitAll(args []string) (int, error) {
-	found, err := w.chosen(args, false)
+	found, err := w.selectObjects(args, false)
 	if err != nil {
 		return 0, err
 	}
 	if w.waitsFor("delete") {
-		found = slices.DeleteFunc(found, func(at *info) bool { return api.IsNotFound(w.read(at)) })
+		found = slices.DeleteFunc(found, func(at *resourceInfo) bool { return api.IsNotFound(w.loadObject(at)) })
 	}
-	return w.eachOf(found, w.wait)
+	return w.visitInfos(found, w.wait)
 }
 
-func (w *waiter) parse() error {
-	for _, text := range w.forAll {
+func (w *waiter) parseConditions() error {
+	for _, text := range w.forValues {
 		var check waitCheck
 		var err error
 		name, isCondition := strings.CutPrefix(text, "condition=")
@@ -97,11 +97,11 @@ func (w *waiter) parse() error {
 		}
 		w.checks = append(w.checks, check)
 	}
-	if len(w.checks) == 0 && w.minor() < waitsForSeveral {
+	if len(w.checks) == 0 && w.clientMinor() < multipleForSince {
 		return errors.New("unrecognized condition: \"\"")
 	}
 	if len(w.checks) == 0 {
-		return fmt.Errorf("unrecognized condition: %q", w.forAll)
+		return fmt.Errorf("unrecognized condition: %q", w.forValues)
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func conditionCheck(text string) waitCheck {
 	if !given {
 		value = "true"
 	}
-	return waitCheck{kind: "state", met: func(obj *unstructured.Unstructured) (bool, error) {
+	return waitCheck{kind: "state", isMet: func(obj *unstructured.Unstructured) (bool, error) {
 		conditions, _, err := unstructured.NestedSlice(obj.Object, "status", "conditions")
 		if err != nil {
 			return false, err
@@ -154,7 +154,7 @@ func pathCheck(text string) (waitCheck, error) {
 		}
 	}
 	matches, err := output.Matcher(parts[0], wanted)
-	return waitCheck{kind: "state", met: func(obj *unstructured.Unstructured) (bool, error) {
+	return waitCheck{kind: "state", isMet: func(obj *unstructured.Unstructured) (bool, error) {
 		return matches(obj.Object)
 	}}, err
 }
@@ -162,7 +162,7 @@ func pathCheck(text string) (waitCheck, error) {
 // awaitCreation polls twice a second until a matching object exists.
 func (w *waiter) awaitCreation(args []string) error {
 	for {
-		visited, err := w.visit(args, false, func(*info) error { return nil })
+		visited, err := w.visit(args, false, func(*resourceInfo) error { return nil })
 		switch {
 		case err != nil && !api.IsNotFound(err):
 			return err
@@ -177,13 +177,13 @@ func (w *waiter) awaitCreation(args []string) error {
 }
 
 // wait blocks until an object satisfies all --for conditions.
-func (w *waiter) wait(at *info) error {
+func (w *waiter) wait(at *resourceInfo) error {
 	for _, check := range w.checks {
 		obj := at.object
 		var err error
 		switch check.kind {
 		case "delete":
-			err = w.awaitEnd(at)
+			err = w.awaitDeletion(at)
 		case "state":
 			obj, err = w.awaitState(at, check)
 		}
@@ -196,30 +196,30 @@ func (w *waiter) wait(at *info) error {
 		if err != nil {
 			return err
 		}
-		if err := w.say(obj, "condition met", dryNone); err != nil {
+		if err := w.printResult(obj, "condition met", dryNone); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *waiter) awaitState(at *info, check waitCheck) (api.Object, error) {
+func (w *waiter) awaitState(at *resourceInfo, check waitCheck) (api.Object, error) {
 	if w.timeout == 0 {
-		met, err := check.met(w.content(at.object))
+		met, err := check.isMet(w.toUnstructured(at.object))
 		if err == nil && !met {
 			err = fmt.Errorf("condition not met for %s/%s", at.resource.Plural, at.name)
 		}
 		return at.object, err
 	}
 	state := at.object
-	f := following{kubectl: w.kubectl, at: at, deadline: w.deadline,
-		absent: func() (bool, error) { return true, w.missing(at) },
-		see: func(e api.WatchEvent) (bool, error) {
+	f := objectWait{kubectl: w.kubectl, object: at, deadline: w.deadline,
+		onAbsent: func() (bool, error) { return true, w.notFoundError(at) },
+		onEvent: func(e api.WatchEvent) (bool, error) {
 			if e.Type == api.Deleted {
 				return false, nil
 			}
 			state = e.Object
-			return check.met(w.content(e.Object))
+			return check.isMet(w.toUnstructured(e.Object))
 		}}
 	if w.proc.Now() >= w.deadline {
 		return nil, errTimedOut
@@ -228,13 +228,13 @@ func (w *waiter) awaitState(at *info, check waitCheck) (api.Object, error) {
 }
 
 // notFoundError returns the server's error for an object that no longer exists.
-func (w *waiter) missing(at *info) error {
+func (w *waiter) notFoundError(at *resourceInfo) error {
 	gone := *at
 	gone.object = nil
-	return w.read(&gone)
+	return w.loadObject(&gone)
 }
 
-func (w *waiter) awaitEnd(at *info) error {
+func (w *waiter) awaitDeletion(at *resourceInfo) error {
 	if w.timeout == 0 {
 		return fmt.Errorf("condition not met for %s/%s", at.resource.Plural, at.name)
 	}
@@ -242,9 +242,9 @@ func (w *waiter) awaitEnd(at *info) error {
 }
 
 // awaitGone waits until an object is gone or has been replaced by another of the same name.
-func (k *kubectl) awaitGone(at *info, deadline sim.Time) error {
-	f := following{kubectl: k, at: at, deadline: deadline, absent: func() (bool, error) { return true, nil },
-		see: func(e api.WatchEvent) (bool, error) {
+func (k *kubectl) awaitGone(at *resourceInfo, deadline sim.Time) error {
+	f := objectWait{kubectl: k, object: at, deadline: deadline, onAbsent: func() (bool, error) { return true, nil },
+		onEvent: func(e api.WatchEvent) (bool, error) {
 			return e.Type == api.Deleted || at.object != nil && e.Object.GetUID() != at.object.GetUID(), nil
 		}}
 	return f.run()

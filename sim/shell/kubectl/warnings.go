@@ -21,8 +21,8 @@ func (k *kubectl) warn(list ...string) {
 // ksim only kubectl sees the original version, because it converts the object.
 func (k *kubectl) warnOfVersion(d *document) {
 	gvk := d.mapping.GVK
-	if release := k.release(); release != nil && gvk.Version != "v1" {
-		if deprecated := warnings.OfVersion(release.Minor, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {
+	if release := k.serverRelease(); release != nil && gvk.Version != "v1" {
+		if deprecated := warnings.ForVersion(release.Minor, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {
 			k.warn(deprecated)
 		}
 	}

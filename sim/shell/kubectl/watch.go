@@ -22,18 +22,18 @@ import (
 type watcher struct {
 	*getter
 	printer output.Printer
-	out     *unread
+	out     *closeDetectingWriter
 	tabs    *tabwriter.Writer           // remembers column widths across flushes
 	events  *sim.Queue[*api.WatchEvent] // a nil event marks the end of the watch
 }
 
 // closeDetectingWriter records when a write fails, which means that the output's reader has exited.
-type unread struct {
+type closeDetectingWriter struct {
 	to     interface{ Write([]byte) (int, error) }
 	closed bool
 }
 
-func (u *unread) Write(p []byte) (int, error) {
+func (u *closeDetectingWriter) Write(p []byte) (int, error) {
 	n, err := u.to.Write(p)
 	u.closed = u.closed || err != nil
 	return n, err
@@ -42,7 +42,7 @@ func (u *unread) Write(p []byte) (int, error) {
 // exitPipe is the exit status of a program terminated by SIGPIPE.
 const exitPipe = 141
 
-func (g *getter) watch(asked []target) error {
+func (g *getter) watch(asked []resourceTarget) error {
 	for _, t := range asked {
 		if t.resource != asked[0].resource {
 			return usagef("you may only specify a single resource type")
@@ -55,7 +55,7 @@ func (g *getter) watch(asked []target) error {
 	began := g.proc.Now()
 	byLabel, byField, err := g.selectors()
 	if err != nil {
-		return g.enhance(err, t.resource)
+		return g.enhanceListError(err, t.resource)
 	}
 	if t.name != "" {
 		byField = fields.OneTermEqualSelector("metadata.name", t.name)
@@ -65,14 +65,14 @@ func (g *getter) watch(asked []target) error {
 			"was found")
 	}
 	w := &watcher{getter: g, events: sim.NewQueue[*api.WatchEvent](g.proc.Kernel()),
-		out: &unread{to: g.Stdout}}
-	w.tabs = output.Tabs(w.out)
+		out: &closeDetectingWriter{to: g.Stdout}}
+	w.tabs = output.NewTabWriter(w.out)
 	if w.printer, err = g.watchPrinter(t.resource); err != nil {
 		return err
 	}
-	from, err := w.begin(t)
+	from, err := w.printInitial(t)
 	if err != nil {
-		if api.IsNotFound(err) && g.is("ignore-not-found") {
+		if api.IsNotFound(err) && g.boolFlag("ignore-not-found") {
 			return nil
 		}
 		return err
@@ -92,10 +92,10 @@ func (g *getter) watchPrinter(res *api.Resource) (output.Printer, error) {
 }
 
 // printInitial prints the existing objects and returns the resourceVersion to watch from.
-func (w *watcher) begin(t target) (from string, err error) {
-	var found group
+func (w *watcher) printInitial(t resourceTarget) (from string, err error) {
+	var found fetchResult
 	if t.name != "" {
-		if found, err = w.find(t, w.format.IsTable()); err != nil {
+		if found, err = w.fetchTarget(t, w.format.IsTable()); err != nil {
 			return "", err
 		}
 		from = found.objects[0].GetResourceVersion()
@@ -104,14 +104,14 @@ func (w *watcher) begin(t target) (from string, err error) {
 		resp, err := w.do(&api.Request{Verb: api.List, Resource: t.resource, Namespace: w.scopeOf(t.resource),
 			LabelSelector: byLabel, FieldSelector: byField, Table: w.format.IsTable()})
 		if err != nil {
-			return "", w.enhance(err, t.resource)
+			return "", w.enhanceListError(err, t.resource)
 		}
-		found, from = group{t.resource, resp.Items, resp.Table}, resp.ResourceVersion
+		found, from = fetchResult{t.resource, resp.Items, resp.Table}, resp.ResourceVersion
 	}
-	if w.is("watch-only") {
+	if w.boolFlag("watch-only") {
 		return from, nil
 	}
-	if w.format.IsTable() && !w.is("output-watch-events") {
+	if w.format.IsTable() && !w.boolFlag("output-watch-events") {
 		return from, w.print(&api.WatchEvent{Type: api.Added, Table: found.table})
 	}
 	for i, obj := range found.objects {
@@ -129,9 +129,9 @@ func (w *watcher) begin(t target) (from string, err error) {
 func (w *watcher) print(e *api.WatchEvent) error {
 	var shown runtime.Object = e.Table
 	if e.Table == nil {
-		shown = w.content(e.Object)
+		shown = w.toUnstructured(e.Object)
 	}
-	if w.is("output-watch-events") {
+	if w.boolFlag("output-watch-events") {
 		shown = &metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Object: shown}}
 	}
 	err := w.printer.PrintObj(shown, w.tabs)
@@ -140,7 +140,7 @@ func (w *watcher) print(e *api.WatchEvent) error {
 }
 
 // remainingTimeout returns what is left of --request-timeout for a request that started at began.
-func (k *kubectl) left(began sim.Time) time.Duration {
+func (k *kubectl) remainingTimeout(began sim.Time) time.Duration {
 	if k.timeout == 0 {
 		return sim.Forever
 	}
@@ -150,7 +150,7 @@ func (k *kubectl) left(began sim.Time) time.Duration {
 // follow prints events until the watch ends.
 func (w *watcher) follow(began sim.Time) error {
 	for !w.out.closed {
-		event, ok := w.events.Get(w.proc, w.left(began))
+		event, ok := w.events.Get(w.proc, w.remainingTimeout(began))
 		if !ok || event == nil {
 			return nil
 		}

@@ -39,7 +39,7 @@ type document struct {
 // files expands the -f arguments to a list of inputs: files, URLs, the files with a known extension in a directory, and
 // "-" for standard input.
 func (k *kubectl) files() ([]string, error) {
-	if k.has("kustomize") {
+	if k.hasFlag("kustomize") {
 		return nil, errors.New("kubectl's -k is not modelled by ksim: build the kustomization elsewhere and use -f")
 	}
 	disk := k.Env.Machine.Disk()
@@ -50,7 +50,7 @@ func (k *kubectl) files() ([]string, error) {
 		switch {
 		case strings.HasPrefix(name, "http://"), strings.HasPrefix(name, "https://"):
 			if _, known := internet.Manifest(name); !known {
-				return nil, fmt.Errorf("unable to read URL %q: ksim has no Internet%s", name, internet.Instead(name))
+				return nil, fmt.Errorf("unable to read URL %q: ksim has no Internet%s", name, internet.SuggestAlternative(name))
 			}
 			files = append(files, name)
 		case name != "-" && disk.IsDir(at):
@@ -58,7 +58,7 @@ func (k *kubectl) files() ([]string, error) {
 			for _, file := range disk.List(at) {
 				rest := strings.TrimPrefix(strings.TrimPrefix(file, at), "/")
 				if slices.Contains([]string{".json", ".yaml", ".yml"}, path.Ext(file)) &&
-					(k.is("recursive") || !strings.Contains(rest, "/")) {
+					(k.boolFlag("recursive") || !strings.Contains(rest, "/")) {
 					files = append(files, path.Join(name, rest))
 				}
 			}
@@ -90,7 +90,7 @@ func (k *kubectl) documents() ([]document, []error) {
 	for _, name := range files {
 		text, shown := "", "STDIN"
 		if name == "-" {
-			text = k.Stdin.All(k.proc)
+			text = k.Stdin.ReadAll(k.proc)
 		} else if data, known := internet.Manifest(name); known {
 			text, shown = string(data), name
 		} else {
@@ -100,14 +100,14 @@ func (k *kubectl) documents() ([]document, []error) {
 			}
 			text, shown = string(data), name
 		}
-		found, wrong := k.readStream(shown, text)
-		list, problems = append(list, found...), append(problems, wrong...)
+		found, streamErrs := k.readStream(shown, text)
+		list, problems = append(list, found...), append(problems, streamErrs...)
 	}
 	list = slices.DeleteFunc(list, func(d document) bool {
 		if !selector.Matches(labels.Set(d.object.GetLabels())) {
 			return true
 		}
-		err := k.misplaced(&d)
+		err := k.checkNamespace(&d)
 		if err != nil {
 			problems = append(problems, err)
 		}
@@ -124,14 +124,14 @@ func (k *kubectl) selectorOfFiles() string {
 	if k.flags.Lookup("selector") == nil || k.verb == "expose" {
 		return ""
 	}
-	return k.text("selector")
+	return k.stringFlag("selector")
 }
 
 // checkNamespace returns an error if an object's namespace conflicts with -n (RequireNamespace in cli-runtime).
-func (k *kubectl) misplaced(d *document) error {
+func (k *kubectl) checkNamespace(d *document) error {
 	own := d.object.GetNamespace()
 	if !k.flags.Changed("namespace") || !d.mapping.Resource.Namespaced || own == "" || own == k.namespace ||
-		k.flags.Lookup("all-namespaces") != nil && k.is("all-namespaces") {
+		k.flags.Lookup("all-namespaces") != nil && k.boolFlag("all-namespaces") {
 		return nil
 	}
 	return fmt.Errorf("the namespace from the provided object %q does not match the namespace %q. You must pass "+
@@ -168,11 +168,11 @@ func (k *kubectl) readStream(file, text string) (list []document, problems []err
 
 // validationMode returns the mode of --validate: "strict", "warn" or "ignore". It returns "" if the command has no such
 // flag.
-func (k *kubectl) validation() string {
+func (k *kubectl) validationMode() string {
 	if k.flags.Lookup("validate") == nil {
 		return ""
 	}
-	switch value := strings.ToLower(k.text("validate")); value {
+	switch value := strings.ToLower(k.stringFlag("validate")); value {
 	case "false", "ignore":
 		return "ignore"
 	case "warn":
@@ -189,7 +189,7 @@ func (k *kubectl) checkType(file string, raw []byte) error {
 	}
 	apiVersion, _ := head.APIVersion.(string)
 	kind, _ := head.Kind.(string)
-	checked := k.validation() != "" && k.validation() != "ignore"
+	checked := k.validationMode() != "" && k.validationMode() != "ignore"
 	switch {
 	case kind == "" && !checked:
 		return usagef("unable to decode %q: Object 'Kind' is missing in '%s'", file, raw)
@@ -216,7 +216,7 @@ func (k *kubectl) readDocument(file, text string) ([]document, error) {
 	apiVersion, _ := d.raw["apiVersion"].(string)
 	kind, _ := d.raw["kind"].(string)
 	if apiVersion == "" || kind == "" {
-		return nil, k.checkType(file, encode(d.raw))
+		return nil, k.checkType(file, mustMarshal(d.raw))
 	}
 	if _, list := d.raw["items"].([]any); list {
 		return k.readItems(file, d.raw)
@@ -234,17 +234,17 @@ func (k *kubectl) readDocument(file, text string) ([]document, error) {
 	}
 	d.mapping = mapping
 	d.decode()
-	k.relax(&d)
+	k.applyValidationMode(&d)
 	return []document{d}, nil
 }
 
 // applyValidationMode downgrades errors about unknown fields to warnings, or drops them, according to --validate.
-func (k *kubectl) relax(d *document) {
-	if len(d.unknown) == 0 || k.validation() == "strict" || k.validation() == "" {
+func (k *kubectl) applyValidationMode(d *document) {
+	if len(d.unknown) == 0 || k.validationMode() == "strict" || k.validationMode() == "" {
 		return
 	}
 	d.err = nil
-	if k.validation() == "warn" {
+	if k.validationMode() == "warn" {
 		for _, warning := range d.unknown {
 			k.Failf(0, "Warning: %s", warning)
 		}
@@ -272,20 +272,20 @@ func (d *document) decode() {
 		return
 	}
 	d.object = read.Object
-	var wrong []string
+	var unknownFields []string
 	for _, problem := range read.Unknown {
-		wrong = append(wrong, problem.Error())
+		unknownFields = append(unknownFields, problem.Error())
 	}
 	for i := range read.Findings {
 		if read.Findings[i].Kind == fields.Unknown {
-			wrong = append(wrong, fmt.Sprintf("unknown field %q", read.Findings[i].Path))
+			unknownFields = append(unknownFields, fmt.Sprintf("unknown field %q", read.Findings[i].Path))
 		} else if read.Findings[i].Kind == fields.Unstored {
 			d.unstored = append(d.unstored, read.Findings[i].String())
 		}
 	}
-	d.unknown = wrong
-	if wrong != nil {
-		d.err = d.badRequest("strict decoding error: " + strings.Join(wrong, ", "))
+	d.unknown = unknownFields
+	if unknownFields != nil {
+		d.err = d.badRequest("strict decoding error: " + strings.Join(unknownFields, ", "))
 	}
 	d.notes = notesOf(d.mapping, read)
 }
@@ -293,7 +293,7 @@ func (d *document) decode() {
 // notesOf returns notes about the parts of an object that have no effect in the simulation.
 func notesOf(m *api.Mapping, read *api.Decoded) []string {
 	var notes []string
-	if why := m.Resource.Note(); why != "" {
+	if why := m.Resource.Limitation(); why != "" {
 		notes = append(notes, m.GVK.Kind+" is stored and listed: "+why)
 	}
 	for i := range read.Findings {
@@ -308,7 +308,7 @@ func (k *kubectl) readItems(file string, list map[string]any) ([]document, error
 	items, _ := list["items"].([]any)
 	var all []document
 	for _, item := range items {
-		api.NameItem(list, item)
+		api.SetItemKind(list, item)
 		text, err := yaml.Marshal(item)
 		if err != nil {
 			return all, usagef("error parsing %s: %v", file, err)
@@ -324,12 +324,12 @@ func (k *kubectl) readItems(file string, list map[string]any) ([]document, error
 
 func (d *document) badRequest(why string) error {
 	kind, version := d.mapping.GVK.Kind, d.mapping.GVK.Version
-	return inFile("creating", d.file, apierrors.NewBadRequest(
+	return addSourceToError("creating", d.file, apierrors.NewBadRequest(
 		fmt.Sprintf("%s in version %q cannot be handled as a %s: %s", kind, version, kind, why)))
 }
 
 // defaultNamespace sets the command's namespace on a namespaced object that has none.
-func (k *kubectl) place(d *document) {
+func (k *kubectl) defaultNamespace(d *document) {
 	if d.mapping.Resource.Namespaced && d.object.GetNamespace() == "" {
 		d.object.SetNamespace(k.namespace)
 		meta, _ := d.raw["metadata"].(map[string]any)
@@ -340,7 +340,7 @@ func (k *kubectl) place(d *document) {
 }
 
 // addSourceToError adds the source file to an API error, like cmdutil.AddSourceToErr.
-func inFile(verb, file string, err error) error {
+func addSourceToError(verb, file string, err error) error {
 	var status *apierrors.StatusError
 	if file == "" || !errors.As(err, &status) {
 		return err
@@ -352,16 +352,16 @@ func inFile(verb, file string, err error) error {
 
 // forEachDocument calls do for every document and aggregates the errors. A failure does not stop the remaining
 // documents.
-func (k *kubectl) each(list []document, problems []error, do func(d *document) error) error {
+func (k *kubectl) forEachDocument(list []document, problems []error, do func(d *document) error) error {
 	for i := range list {
 		d := &list[i]
-		k.place(d)
+		k.defaultNamespace(d)
 		k.recordIn(d)
 		err := d.err
 		k.warnOfVersion(d)
 		if err == nil {
 			if err = do(d); err == nil {
-				k.note(d)
+				k.reportUnmodeledFields(d)
 			}
 		}
 		if err != nil {
@@ -373,7 +373,7 @@ func (k *kubectl) each(list []document, problems []error, do func(d *document) e
 
 // reportUnmodeledFields warns about fields that ksim drops, and emits a trace event for each part of a written object
 // that has no effect.
-func (k *kubectl) note(d *document) {
+func (k *kubectl) reportUnmodeledFields(d *document) {
 	for _, message := range d.unstored {
 		fmt.Fprintln(k.Stderr, "Warning: "+message)
 	}

@@ -17,12 +17,12 @@ import (
 type builtinFunc func(r *runner, args []string, io program.Streams) int
 
 // findBuiltin returns the builtin that implements a command, or nil if the command is an external program.
-func builtin(args []string) builtinFunc {
+func findBuiltin(args []string) builtinFunc {
 	switch args[0] {
 	case "break", "continue":
-		return (*runner).jump
+		return (*runner).breakOrContinue
 	case "return":
-		return (*runner).comeBack
+		return (*runner).returnBuiltin
 	case "shift":
 		return (*runner).shift
 	case "set":
@@ -45,7 +45,7 @@ func builtin(args []string) builtinFunc {
 	case "exec":
 		return (*runner).exec
 	case "command", "type":
-		return (*runner).describe
+		return (*runner).typeOrCommand
 	case "hash":
 		return (*runner).hash
 	case "trap":
@@ -55,7 +55,7 @@ func builtin(args []string) builtinFunc {
 	case "complete", "compopt": // ignored: ksim's prompt has its own fixed completion
 		return func(*runner, []string, program.Streams) int { return 0 }
 	case "[", "test":
-		return (*runner).bracket
+		return (*runner).testBuiltin
 	case ":":
 		return func(*runner, []string, program.Streams) int { return 0 }
 	case "history":
@@ -63,7 +63,7 @@ func builtin(args []string) builtinFunc {
 	case "jobs":
 		return (*runner).listJobs
 	case "fg", "bg":
-		return (*runner).foreground
+		return (*runner).resumeJob
 	case "kill":
 		return (*runner).kill
 	case "wait": // wait with a duration or condition is ksim's own command, not the builtin
@@ -114,7 +114,7 @@ func Builtins() []*program.Program {
 	return list
 }
 
-func (r *runner) usage(io program.Streams, name, option, usage string) int {
+func (r *runner) reportInvalidOption(io program.Streams, name, option, usage string) int {
 	r.fail(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", name, option)
 	fmt.Fprintf(io.Stderr, "%s: usage: %s\n", name, usage)
 	return program.ExitUsage
@@ -122,7 +122,7 @@ func (r *runner) usage(io program.Streams, name, option, usage string) int {
 
 // numericArgument returns a builtin's numeric argument, or otherwise if there is none. If the argument is invalid, it
 // prints an error and returns false.
-func (r *runner) number(args []string, otherwise int, io program.Streams) (int, bool) {
+func (r *runner) numericArgument(args []string, otherwise int, io program.Streams) (int, bool) {
 	if len(args) < 2 {
 		return otherwise, true
 	}
@@ -133,30 +133,30 @@ func (r *runner) number(args []string, otherwise int, io program.Streams) (int, 
 	return n, err == nil
 }
 
-func (r *runner) jump(args []string, io program.Streams) int {
-	n, ok := r.number(args, 1, io)
+func (r *runner) breakOrContinue(args []string, io program.Streams) int {
+	n, ok := r.numericArgument(args, 1, io)
 	switch {
 	case !ok:
 		return program.ExitUsage
-	case r.loops == 0:
+	case r.loopDepth == 0:
 		r.fail(io, 0, "%s: only meaningful in a `for', `while', or `until' loop", args[0])
 		return 0
 	}
-	r.leave = min(n, r.loops)
-	r.skip = args[0] == "continue"
-	if r.skip {
-		r.leave--
+	r.loopsToExit = min(n, r.loopDepth)
+	r.continuing = args[0] == "continue"
+	if r.continuing {
+		r.loopsToExit--
 	}
 	return 0
 }
 
-func (r *runner) comeBack(args []string, io program.Streams) int {
-	if len(r.locals) == 0 && r.sourced == 0 {
+func (r *runner) returnBuiltin(args []string, io program.Streams) int {
+	if len(r.locals) == 0 && r.sourceDepth == 0 {
 		r.fail(io, 1, "return: can only `return' from a function or sourced script")
 		return 1
 	}
-	status, ok := r.number(args, r.Status, io)
-	r.returns = true
+	status, ok := r.numericArgument(args, r.Status, io)
+	r.returning = true
 	if ok {
 		return status & 255
 	}
@@ -164,7 +164,7 @@ func (r *runner) comeBack(args []string, io program.Streams) int {
 }
 
 func (r *runner) shift(args []string, io program.Streams) int {
-	n, ok := r.number(args, 1, io)
+	n, ok := r.numericArgument(args, 1, io)
 	if !ok || n < 0 || n > len(r.params) {
 		return 1
 	}
@@ -212,7 +212,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 		return program.ExitUsage
 	}
 	data, err := r.Machine.Disk().ReadFile(r.Path(args[1]))
-	if script, kept := r.Environment.Script(r.Path(args[1])); kept {
+	if script, kept := r.Environment.OriginalScript(r.Path(args[1])); kept {
 		data, err = script.Text, nil
 	}
 	if err != nil {
@@ -223,18 +223,18 @@ func (r *runner) source(args []string, io program.Streams) int {
 	if len(args) > 2 {
 		r.params = args[2:]
 	}
-	r.sourced++
+	r.sourceDepth++
 	r.eval(string(data), io)
-	r.sourced--
-	r.params, r.returns = params, false
+	r.sourceDepth--
+	r.params, r.returning = params, false
 	return r.Status
 }
 
 // RunScript runs text as a complete script, including its EXIT trap, and returns the exit status.
-func (s *Shell) Script(p *sim.Proc, text string, io program.Streams) int {
+func (s *Shell) RunScript(p *sim.Proc, text string, io program.Streams) int {
 	r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
 	r.eval(text, io)
-	s.End(p, io)
+	s.RunExitTrap(p, io)
 	return s.Status
 }
 
@@ -244,13 +244,13 @@ func (r *runner) history(args []string, io program.Streams) int {
 		last, err := strconv.Atoi(args[1])
 		switch {
 		case args[1] == "-c":
-			r.Typed = nil
+			r.History = nil
 		case err != nil:
-			return r.usage(io, "history", args[1], "history [-c] [N]")
+			return r.reportInvalidOption(io, "history", args[1], "history [-c] [N]")
 		}
-		from = max(0, len(r.Typed)-last)
+		from = max(0, len(r.History)-last)
 	}
-	for i, line := range r.Typed[from:] {
+	for i, line := range r.History[from:] {
 		fmt.Fprintf(io.Stdout, "%5d  %s\n", from+i+1, line)
 	}
 	return 0
@@ -262,20 +262,20 @@ func (r *runner) exec(args []string, io program.Streams) int {
 		return program.ExitUsage
 	}
 	r.MainProcess = r.Shell.process
-	r.program(args[1:], io)
+	r.runProgram(args[1:], io)
 	r.MainProcess = nil
 	r.exiting = true
 	return r.Status
 }
 
 // typeOrCommand implements the type and command builtins.
-func (r *runner) describe(args []string, io program.Streams) int {
+func (r *runner) typeOrCommand(args []string, io program.Streams) int {
 	names, short := args[1:], args[0] == "command"
 	if short && len(names) > 0 && names[0] != "-v" && names[0] != "-V" {
-		if run := builtin(names); run != nil {
+		if run := findBuiltin(names); run != nil {
 			return run(r, names, io)
 		}
-		r.program(names, io)
+		r.runProgram(names, io)
 		return r.Status
 	}
 	if short && len(names) > 0 {
@@ -287,12 +287,12 @@ func (r *runner) describe(args []string, io program.Streams) int {
 	}
 	status := 0
 	for _, name := range names {
-		what, text := r.kind(name)
+		what, text := r.describeCommand(name)
 		switch {
 		case word && what == "":
 			status = 1
 		case word:
-			fmt.Fprintln(io.Stdout, wordFor(what))
+			fmt.Fprintln(io.Stdout, typeKeyword(what))
 		case what == "":
 			status = 1
 			if !short {
@@ -309,7 +309,7 @@ func (r *runner) describe(args []string, io program.Streams) int {
 
 // typeKeyword converts a command description to the word that type -t prints: alias, keyword, function, builtin or
 // file.
-func wordFor(what string) string {
+func typeKeyword(what string) string {
 	for _, word := range [...]string{"alias", "keyword", "function", "builtin"} {
 		if strings.Contains(what, word) && !strings.HasPrefix(what, "/") {
 			return word
@@ -320,7 +320,7 @@ func wordFor(what string) string {
 
 // describeCommand returns how type describes a name and what command -v prints for it. Both are empty for an unknown
 // name.
-func (r *runner) kind(name string) (what, text string) {
+func (r *runner) describeCommand(name string) (what, text string) {
 	path := "/usr/bin/" + name
 	switch {
 	case r.aliases[name] != "":
@@ -328,7 +328,7 @@ func (r *runner) kind(name string) (what, text string) {
 	case r.functions[name] != nil:
 		return "a function", name
 	case slices.Contains([]string{"cd", "echo", "exit", "export", "pwd", "printf", "true", "false"}, name),
-		builtin([]string{name}) != nil:
+		findBuiltin([]string{name}) != nil:
 		return "a shell builtin", name
 	case r.Find(name) != nil:
 		return path, path
@@ -361,7 +361,7 @@ func (r *runner) trap(args []string, io program.Streams) int {
 		case "ERR":
 			r.onError = text
 		default:
-			if !r.onSignal(name, args[1]) {
+			if !r.setSignalTrap(name, args[1]) {
 				r.fail(io, 1, "trap: %s: invalid signal specification, or one that is not modelled by ksim", name)
 				status = 1
 			}
@@ -402,7 +402,7 @@ func (r *runner) alias(args []string, io program.Streams) int {
 // hash checks that the named commands exist. The shell does not cache locations, so -r is a no-op.
 func (r *runner) hash(args []string, io program.Streams) (status int) {
 	for _, name := range args[1:] {
-		if what, _ := r.kind(name); what == "" && name != "-r" {
+		if what, _ := r.describeCommand(name); what == "" && name != "-r" {
 			r.fail(io, 1, "hash: %s: not found", name)
 			status = 1
 		}

@@ -21,47 +21,47 @@ import (
 
 // reportExpansionError prints an expansion error. An unset required variable also terminates the script (see set -u and
 // ${x:?} in bash(1)).
-func (r *runner) failed(io program.Streams, err error) {
+func (r *runner) reportExpansionError(io program.Streams, err error) {
 	var unset expand.UnsetParameterError
 	r.exiting = r.exiting || errors.As(err, &unset)
 	r.fail(io, 1, "%v", err)
 }
 
 // expandFields expands words into arguments. On failure it prints an error and returns false.
-func (r *runner) fields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
-	if !r.afford(program.Memory, r.grows(words...), io) {
+func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]string, bool) {
+	if !r.charge(program.Memory, r.estimateExpansionSize(words...), io) {
 		return nil, false
 	}
-	list, err := expand.Fields(r.config(io), words...)
+	list, err := expand.Fields(r.expandConfig(io), words...)
 	if err != nil {
-		r.failed(io, err)
+		r.reportExpansionError(io, err)
 		return nil, false
 	}
 	size := 0
 	for _, field := range list {
 		size += len(field)
 	}
-	return list, r.afford(program.Memory, size, io)
+	return list, r.charge(program.Memory, size, io)
 }
 
 // expandLiteral expands a word into a single string, without field splitting.
-func (r *runner) literal(word *syntax.Word, io program.Streams) (string, bool) {
-	if !r.afford(program.Memory, r.grows(word), io) {
+func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, bool) {
+	if !r.charge(program.Memory, r.estimateExpansionSize(word), io) {
 		return "", false
 	}
-	text, err := expand.Literal(r.config(io), word)
+	text, err := expand.Literal(r.expandConfig(io), word)
 	if err != nil {
-		r.failed(io, err)
+		r.reportExpansionError(io, err)
 		return "", false
 	}
-	return text, r.afford(program.Memory, len(text), io)
+	return text, r.charge(program.Memory, len(text), io)
 }
 
 // matchesPattern reports whether text matches a glob pattern in case or [[.
-func (r *runner) matches(word *syntax.Word, text string, io program.Streams) bool {
-	pat, err := expand.Pattern(r.config(io), word)
+func (r *runner) matchesPattern(word *syntax.Word, text string, io program.Streams) bool {
+	pat, err := expand.Pattern(r.expandConfig(io), word)
 	if err != nil {
-		r.failed(io, err)
+		r.reportExpansionError(io, err)
 		return false
 	}
 	expr, err := pattern.Regexp(pat, pattern.EntireString|pattern.ExtendedOperators)
@@ -72,12 +72,12 @@ func (r *runner) matches(word *syntax.Word, text string, io program.Streams) boo
 }
 
 // evalArithmetic evaluates the expressions of (( )) or let. The exit status is 0 if the last result is nonzero.
-func (r *runner) arithmetic(io program.Streams, list ...syntax.ArithmExpr) bool {
+func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) bool {
 	result := 0
 	for _, expr := range list {
 		var err error
-		if result, err = expand.Arithm(r.config(io), expr); err != nil {
-			r.failed(io, err)
+		if result, err = expand.Arithm(r.expandConfig(io), expr); err != nil {
+			r.reportExpansionError(io, err)
 			return false
 		}
 	}
@@ -98,7 +98,7 @@ func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
 		if !isWord {
 			continue
 		}
-		text, ok := r.literal(word, io)
+		text, ok := r.expandLiteral(word, io)
 		if !ok {
 			return
 		}
@@ -111,12 +111,12 @@ func (r *runner) let(cmd *syntax.LetClause, io program.Streams) {
 			list[i] = parsed
 		}
 	}
-	r.arithmetic(io, list...)
+	r.evalArithmetic(io, list...)
 }
 
 // expandConfig returns the configuration for word expansion, backed by the shell's variables, the machine's files and
 // subshells for $(...).
-func (r *runner) config(streams program.Streams) *expand.Config {
+func (r *runner) expandConfig(streams program.Streams) *expand.Config {
 	c := &expand.Config{
 		Env:      environ{r},
 		NoUnset:  r.options.nounset,
@@ -127,10 +127,10 @@ func (r *runner) config(streams program.Streams) *expand.Config {
 			out := &program.Pipe{}
 			inner := r.subshell(r.proc)
 			inner.statements(sub.Stmts, program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
-			inner.End(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
-			out.End()
-			r.Status, r.answers = inner.Status, true
-			_, err := io.WriteString(w, out.All(r.proc))
+			inner.RunExitTrap(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
+			out.CloseWrite()
+			r.Status, r.substitutionSetStatus = inner.Status, true
+			_, err := io.WriteString(w, out.ReadAll(r.proc))
 			return err
 		},
 		ProcSubst: func(sub *syntax.ProcSubst) (string, error) { return r.substituteFile(sub, streams) },
@@ -150,23 +150,23 @@ func (r *runner) substituteFile(sub *syntax.ProcSubst, streams program.Streams) 
 	out := &program.Pipe{}
 	inner := r.subshell(r.proc)
 	inner.statements(sub.Stmts, program.Streams{Stdout: out, Stderr: streams.Stderr})
-	out.End()
+	out.CloseWrite()
 	disk := r.Machine.Disk()
 	for n := 63; n > 0; n-- {
 		if name := "/dev/fd/" + strconv.Itoa(n); !disk.Exists(name) {
-			r.opened = append(r.opened, name)
-			return name, disk.WriteFile(name, []byte(out.All(r.proc)))
+			r.substitutionFiles = append(r.substitutionFiles, name)
+			return name, disk.WriteFile(name, []byte(out.ReadAll(r.proc)))
 		}
 	}
 	return "", errors.New("too many open files")
 }
 
 // removeSubstitutionFiles removes all but the first n of the files created for <(...).
-func (r *runner) closeFiles(n int) {
-	for _, name := range r.opened[n:] {
+func (r *runner) removeSubstitutionFiles(n int) {
+	for _, name := range r.substitutionFiles[n:] {
 		r.Machine.Disk().Remove(name)
 	}
-	r.opened = r.opened[:n]
+	r.substitutionFiles = r.substitutionFiles[:n]
 }
 
 func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
@@ -201,55 +201,55 @@ func (e dirEntry) Type() fs.FileMode {
 // environ implements expand.Environ using the shell's variables.
 type environ struct{ *runner }
 
-func text(value string) expand.Variable {
+func stringVariable(value string) expand.Variable {
 	return expand.Variable{Set: true, Kind: expand.String, Str: value}
 }
 
-func number(n int) expand.Variable { return text(strconv.Itoa(n)) }
+func intVariable(n int) expand.Variable { return stringVariable(strconv.Itoa(n)) }
 
 // Get implements expand.Environ.
 func (e environ) Get(name string) expand.Variable {
 	switch name {
 	case "?":
-		return number(e.Status)
+		return intVariable(e.Status)
 	case "#":
-		return number(len(e.params))
+		return intVariable(len(e.params))
 	case "@", "*":
 		return expand.Variable{Set: true, Kind: expand.Indexed, List: append([]string{}, e.params...)}
 	case "0":
-		return text(e.name)
+		return stringVariable(e.name)
 	case "$", "BASHPID":
-		return number(shellPID)
+		return intVariable(shellPID)
 	case "!":
-		if e.started > 0 {
-			return number(e.started)
+		if e.lastJobPID > 0 {
+			return intVariable(e.lastJobPID)
 		}
 		return expand.Variable{}
 	case "RANDOM":
-		return number(e.proc.Kernel().Rand("shell").IntN(1 << 15))
+		return intVariable(e.proc.Kernel().Rand("shell").IntN(1 << 15))
 	case "SECONDS":
-		return number(int(e.proc.Now().Sub(e.since).Seconds()))
+		return intVariable(int(e.proc.Now().Sub(e.startTime).Seconds()))
 	case "EPOCHSECONDS":
-		return text(strconv.FormatInt(e.Machine.Clock().Now().Unix(), 10))
+		return stringVariable(strconv.FormatInt(e.Machine.Clock().Now().Unix(), 10))
 	case "UID", "EUID":
-		return number(0)
+		return intVariable(0)
 	case "PIPESTATUS":
 		v := expand.Variable{Set: true, Kind: expand.Indexed, List: []string{}}
-		for _, status := range e.pipe {
+		for _, status := range e.pipeStatus {
 			v.List = append(v.List, strconv.Itoa(status))
 		}
 		return v
 	case "-":
-		return text(e.options.flags())
+		return stringVariable(e.options.flags())
 	}
-	if table, values := strings.CutSuffix(name, valuesOf); values {
+	if table, values := strings.CutSuffix(name, valuesSuffix); values {
 		return expand.Variable{Set: true, Kind: expand.Indexed, List: slices.Sorted(maps.Values(e.Vars[table].Map))}
 	}
 	if n, err := strconv.Atoi(name); err == nil {
 		if n > len(e.params) {
 			return expand.Variable{}
 		}
-		return text(e.params[n-1])
+		return stringVariable(e.params[n-1])
 	}
 	return e.Vars[name]
 }
@@ -278,11 +278,11 @@ const tooLarge = 1 << 40
 // estimateExpansionSize estimates the size in bytes of the expansions that can multiply their input: {1..9}{a,b} and
 // ${x//a/b}. It must be checked beforehand, because an expansion cannot be interrupted. Other expansions are no larger
 // than their input and are measured afterwards.
-func (r *runner) grows(words ...*syntax.Word) int {
-	size := r.replaced(words...)
+func (r *runner) estimateExpansionSize(words ...*syntax.Word) int {
+	size := r.estimateReplacementSize(words...)
 	for _, word := range words {
 		if word != nil {
-			size = min(size+braces(word), tooLarge)
+			size = min(size+braceExpansionSize(word), tooLarge)
 		}
 	}
 	return size
@@ -290,7 +290,7 @@ func (r *runner) grows(words ...*syntax.Word) int {
 
 // estimateReplacementSize is like estimateExpansionSize but covers only ${x//a/b}. It is used for here-documents, which
 // have no brace expansion.
-func (r *runner) replaced(words ...*syntax.Word) int {
+func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 	size, read := 0, 0
 	for _, word := range words {
 		if word == nil {
@@ -304,22 +304,22 @@ func (r *runner) replaced(words ...*syntax.Word) int {
 			if !ok || exp.Param == nil {
 				return true
 			}
-			read += r.lengthOf(exp.Param.Value)
+			read += r.variableLength(exp.Param.Value)
 			if exp.Repl != nil {
-				size = min(size+r.lengthOf(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), tooLarge)
+				size = min(size+r.variableLength(exp.Param.Value)*max(r.wordLength(exp.Repl.With), 1), tooLarge)
 			}
 			return true
 		})
 	}
-	r.Budget.Spend(r.proc, program.Steps, read/bytesInStep) // an exceeded budget is reported when the caller charges the size
+	r.Budget.Spend(r.proc, program.Steps, read/bytesPerStep) // an exceeded budget is reported when the caller charges the size
 	return min(size, tooLarge)
 }
 
 // bytesPerStep is how many bytes of a variable can be read or copied in the time of one step. An estimate; not
 // measured.
-const bytesInStep = 10_000
+const bytesPerStep = 10_000
 
-func (r *runner) lengthOf(name string) int {
+func (r *runner) variableLength(name string) int {
 	v := environ{r}.Get(name)
 	if v.Kind != expand.Indexed && v.Kind != expand.Associative {
 		return len(v.String())
@@ -345,7 +345,7 @@ func (r *runner) wordLength(word *syntax.Word) int {
 			size += len(node.Value)
 		case *syntax.ParamExp:
 			if node.Param != nil {
-				size += r.lengthOf(node.Param.Value)
+				size += r.variableLength(node.Param.Value)
 			}
 			return false
 		}
@@ -356,7 +356,7 @@ func (r *runner) wordLength(word *syntax.Word) int {
 
 // braceExpansionSize estimates the total size in bytes of a word's brace expansion. It returns 0 if the word has no
 // braces.
-func braces(word *syntax.Word) int {
+func braceExpansionSize(word *syntax.Word) int {
 	copied := *word
 	copied.Parts = append([]syntax.WordPart(nil), word.Parts...)
 	split := syntax.SplitBraces(&copied)

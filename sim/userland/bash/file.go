@@ -10,18 +10,18 @@ import (
 
 // tryRunFile runs the executable file that args[0] names, either by path or in program.LocalBin. It returns false if
 // there is no file that the shell can run.
-func (r *runner) file(args []string, io program.Streams) bool {
+func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 	name, disk := args[0], r.Machine.Disk()
 	path := r.Path(name)
 	if !strings.Contains(name, "/") {
-		if r.Examines() && r.Find(name) != nil {
+		if r.IsGrading() && r.Find(name) != nil {
 			return false
 		}
 		path = program.LocalBin + name
 	}
 	content, _ := disk.Read(path)
 	runs := disk.Executable(path)
-	if script, kept := r.Environment.Script(path); kept {
+	if script, kept := r.Environment.OriginalScript(path); kept {
 		content, runs = script.Text, script.Executable
 	}
 	if !runs {
@@ -36,18 +36,18 @@ func (r *runner) file(args []string, io program.Streams) bool {
 		shell.TakeOverProcess()
 		r.Status = shell.SetOptions(ShebangOptions(string(file)), io)
 		if r.Status == 0 {
-			r.Status = shell.Script(r.proc, string(file), io)
+			r.Status = shell.RunScript(r.proc, string(file), io)
 		}
 		return true
 	case program.Binary:
-		return r.binaryFile(file, args, io)
+		return r.runBinaryFile(file, args, io)
 	}
 	return false
 }
 
 // runBinaryFile runs a file that holds a release binary such as kubelet or etcdctl. It returns false if the built-in
 // program should run instead.
-func (r *runner) binaryFile(file program.Binary, args []string, io program.Streams) bool {
+func (r *runner) runBinaryFile(file program.Binary, args []string, io program.Streams) bool {
 	if len(args) == 2 && args[1] == "--version" {
 		fmt.Fprintln(io.Stdout, file.Version())
 		r.Status = 0
@@ -62,7 +62,7 @@ func (r *runner) binaryFile(file program.Binary, args []string, io program.Strea
 				program.LocalBin)
 			return true
 		}
-		r.program(append([]string{file.Program()}, args[1:]...), io)
+		r.runProgram(append([]string{file.Program()}, args[1:]...), io)
 		return true
 	}
 	r.fail(io, program.ExitNotExecutable,

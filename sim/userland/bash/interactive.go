@@ -14,22 +14,22 @@ import (
 // Ctrl-D. Leaves out: completion, history recall, and escapes in PS1.
 
 // runInteractive runs the nested shell that a program has opened until it exits, and returns its exit status.
-func (r *runner) converse(login *program.Login, name string, io program.Streams) int {
+func (r *runner) runInteractive(login *program.Login, name string, io program.Streams) int {
 	shell, tty := New(login.Env, r.Find), io.Stdin.TTY()
-	shell.Prompt, shell.name = true, name
+	shell.Interactive, shell.name = true, name
 	if login.Find != nil {
 		shell.Find = login.Find
 	}
 	outer := tty.Interrupt
 	defer func() { tty.Interrupt = outer }()
-	for !shell.Exited && (login.Lasts == nil || login.Lasts()) {
+	for !shell.Exited && (login.IsAlive == nil || login.IsAlive()) {
 		command, done := r.proc.Scope().Child("command"), sim.NewFuture[bool]()
 		tty.Interrupt = func() {
 			command.Kill("interrupted")
 			done.Resolve(false, nil)
 		}
 		command.Go("command", func(p *sim.Proc) {
-			shell.obey(p, io)
+			shell.readAndRunCommand(p, io)
 			done.Resolve(true, nil)
 		})
 		if finished, _ := done.Await(r.proc, sim.Forever); !finished { // cannot fail: there is no deadline
@@ -38,18 +38,18 @@ func (r *runner) converse(login *program.Login, name string, io program.Streams)
 		}
 		command.Kill("the command has ended")
 		tty.Reopen()
-		*shell.Budget = program.Budget{Spins: shell.Budget.Spins}
+		*shell.Budget = program.Budget{SpinWhenExceeded: shell.Budget.SpinWhenExceeded}
 	}
-	shell.End(r.proc, io)
+	shell.RunExitTrap(r.proc, io)
 	return shell.Status
 }
 
 // readAndRunCommand shows the prompt, reads one command and runs it.
-func (s *Shell) obey(p *sim.Proc, io program.Streams) {
-	s.Tell(io)
+func (s *Shell) readAndRunCommand(p *sim.Proc, io program.Streams) {
+	s.ReportFinishedJobs(io)
 	for text, prompt := "", cmp.Or(s.Lookup("PS1"), s.prompt()); ; prompt = "> " {
 		fmt.Fprint(io.Stderr, prompt)
-		line := io.Stdin.Line(p)
+		line := io.Stdin.ReadLine(p)
 		if line == "" {
 			s.Exited = true
 			fmt.Fprintln(io.Stderr)
@@ -64,7 +64,7 @@ func (s *Shell) obey(p *sim.Proc, io program.Streams) {
 			s.Status = program.ExitUsage
 			fmt.Fprintf(io.Stderr, "%s: %v\n", s.name, err)
 		case len(file.Stmts) > 0:
-			s.Typed = append(s.Typed, strings.TrimSuffix(text, "\n"))
+			s.History = append(s.History, strings.TrimSuffix(text, "\n"))
 			s.Run(p, file.Stmts, io)
 		}
 		return

@@ -15,26 +15,26 @@ import (
 
 // job is a background command. It runs as a process of the machine and outlives the script that started it.
 type job struct {
-	number  int
-	text    string
-	process *hardware.Process
-	done    *sim.Future[int]
-	status  int
-	told    bool // the job's termination has been reported
+	number   int
+	text     string
+	process  *hardware.Process
+	done     *sim.Future[int]
+	status   int
+	reported bool // the job's termination has been reported
 }
 
 // startJob runs a statement as a background job.
-func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
+func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 	foreground := *stmt
 	foreground.Background = false
-	j := &job{number: 1, text: source(&foreground), done: sim.NewFuture[int]()}
+	j := &job{number: 1, text: formatStatement(&foreground), done: sim.NewFuture[int]()}
 	for _, other := range r.jobs {
 		j.number = max(j.number, other.number+1)
 	}
-	if !r.afford(program.Processes, 1, io) {
+	if !r.charge(program.Processes, 1, io) {
 		return
 	}
-	io.Stdin = program.Text("") // a background job reads from /dev/null
+	io.Stdin = program.TextPipe("") // a background job reads from /dev/null
 	prompt := io
 	io, files, ok := r.redirect(stmt.Redirs, io)
 	if !ok {
@@ -47,8 +47,8 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 	j.process = r.Machine.Start("bash", func(process *hardware.Process) {
 		process.Go("job", func(p *sim.Proc) {
 			inner.proc = p
-			inner.Lead(process)
-			process.Exit(inner.run(&foreground, io), "")
+			inner.AttachProcess(process)
+			process.Exit(inner.runToExit(&foreground, io), "")
 		})
 	})
 	if r.Host != nil {
@@ -63,15 +63,15 @@ func (r *runner) background(stmt *syntax.Stmt, io program.Streams) {
 		j.done.Resolve(status.Code, nil)
 	})
 	r.jobs = append(r.jobs, j)
-	r.started = j.process.PID
+	r.lastJobPID = j.process.PID
 	r.Status = 0
-	if r.Prompt {
+	if r.Interactive {
 		fmt.Fprintf(prompt.Stderr, "[%d] %d\n", j.number, j.process.PID)
 	}
 }
 
 // formatStatement returns the source text of a statement on a single line.
-func source(stmt *syntax.Stmt) string {
+func formatStatement(stmt *syntax.Stmt) string {
 	var b strings.Builder
 	if err := syntax.NewPrinter(syntax.SingleLine(true), syntax.SpaceRedirects(true)).Print(&b, stmt); err != nil {
 		return "?" // unreachable: a parsed statement can always be printed
@@ -80,7 +80,7 @@ func source(stmt *syntax.Stmt) string {
 }
 
 // statusLine formats a job as the jobs builtin lists it. mark is + for the current job and - for the previous one.
-func (j *job) line(mark string, withPID bool) string {
+func (j *job) statusLine(mark string, withPID bool) string {
 	state, end := "Running", " &"
 	switch {
 	case j.done.Done() && j.status == 0:
@@ -100,7 +100,7 @@ func (j *job) line(mark string, withPID bool) string {
 	return fmt.Sprintf("[%d]%-1s  %-23s %s%s\n", j.number, mark, state, j.text, end)
 }
 
-func (r *runner) mark(j *job) string {
+func (r *runner) jobMark(j *job) string {
 	switch i := slices.Index(r.jobs, j); i {
 	case len(r.jobs) - 1:
 		return "+"
@@ -111,32 +111,32 @@ func (r *runner) mark(j *job) string {
 }
 
 // ReportFinishedJobs prints the jobs that have ended since the last prompt. It does nothing in a non-interactive shell.
-func (s *Shell) Tell(io program.Streams) {
-	if !s.Prompt {
+func (s *Shell) ReportFinishedJobs(io program.Streams) {
+	if !s.Interactive {
 		return
 	}
 	r := &runner{Shell: s}
 	for _, j := range slices.Clone(s.jobs) {
 		if j.done.Done() {
-			if !j.told {
-				fmt.Fprint(io.Stderr, j.line(r.mark(j), false))
+			if !j.reported {
+				fmt.Fprint(io.Stderr, j.statusLine(r.jobMark(j), false))
 			}
-			j.told = true
+			j.reported = true
 		}
 	}
-	s.jobs = slices.DeleteFunc(s.jobs, func(j *job) bool { return j.told })
+	s.jobs = slices.DeleteFunc(s.jobs, func(j *job) bool { return j.reported })
 }
 
 func (r *runner) listJobs(args []string, io program.Streams) int {
 	long, pids := slices.Contains(args, "-l"), slices.Contains(args, "-p")
 	for _, arg := range args[1:] {
 		if arg != "-l" && arg != "-p" && arg != "-r" {
-			return r.usage(io, "jobs", arg, "jobs [-l] [-p] [-r]")
+			return r.reportInvalidOption(io, "jobs", arg, "jobs [-l] [-p] [-r]")
 		}
 	}
 	shown := r.jobs
 	if len(shown) == 0 {
-		shown = r.outer
+		shown = r.parentJobs
 	}
 	for _, j := range shown {
 		switch {
@@ -144,7 +144,7 @@ func (r *runner) listJobs(args []string, io program.Streams) int {
 		case pids:
 			fmt.Fprintln(io.Stdout, j.process.PID)
 		default:
-			fmt.Fprint(io.Stdout, j.line(r.mark(j), long))
+			fmt.Fprint(io.Stdout, j.statusLine(r.jobMark(j), long))
 		}
 	}
 	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.done.Done() })
@@ -153,7 +153,7 @@ func (r *runner) listJobs(args []string, io program.Streams) int {
 
 // findJob resolves a job specification: %1, %+, %%, %-, %PREFIX, a PID, or "" for the current job. It returns nil if
 // there is no match.
-func (r *runner) job(name string) *job {
+func (r *runner) findJob(name string) *job {
 	spec, isJob := strings.CutPrefix(name, "%")
 	number, err := strconv.Atoi(spec)
 	for i, j := range slices.Backward(r.jobs) {
@@ -181,7 +181,7 @@ func (r *runner) wait(args []string, io program.Streams) int {
 	}
 	if len(args) == 0 {
 		for _, j := range slices.Clone(r.jobs) {
-			r.awaits(j)
+			r.waitForJob(j)
 			if r.traps.pending {
 				return 143
 			}
@@ -191,7 +191,7 @@ func (r *runner) wait(args []string, io program.Streams) int {
 	}
 	status := 0
 	for _, name := range args {
-		j := r.job(name)
+		j := r.findJob(name)
 		if j == nil && strings.HasPrefix(name, "%") {
 			r.fail(io, program.ExitNotFound, "wait: %s: no such job", name)
 			status = program.ExitNotFound
@@ -201,8 +201,8 @@ func (r *runner) wait(args []string, io program.Streams) int {
 			status = program.ExitNotFound
 			continue
 		}
-		status = r.awaits(j)
-		j.told = j.done.Done()
+		status = r.waitForJob(j)
+		j.reported = j.done.Done()
 	}
 	return status
 }
@@ -212,13 +212,13 @@ func (r *runner) wait(args []string, io program.Streams) int {
 func (r *runner) waitNext(names []string) int {
 	next, some := sim.NewFuture[int](), false
 	for _, j := range r.jobs {
-		if j.told || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return r.job(name) == j }) {
+		if j.reported || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return r.findJob(name) == j }) {
 			continue
 		}
 		some = true
 		j.done.Then(r.proc.Scope(), func(status int, _ error) {
 			if !next.Done() {
-				j.told = true
+				j.reported = true
 				next.Resolve(status, nil)
 				r.traps.changed.Broadcast()
 			}
@@ -234,17 +234,17 @@ func (r *runner) waitNext(names []string) int {
 		next.Resolve(143, nil) // interrupted by SIGTERM
 	}
 	status, _ := next.Await(r.proc, sim.Forever) // cannot fail: the future is already resolved
-	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.told })
+	r.jobs = slices.DeleteFunc(r.jobs, func(j *job) bool { return j.reported })
 	return status
 }
 
 // resumeJob implements fg and bg. fg waits for the job like a foreground command, so Ctrl-C terminates it.
-func (r *runner) foreground(args []string, io program.Streams) int {
+func (r *runner) resumeJob(args []string, io program.Streams) int {
 	name := ""
 	if len(args) > 1 {
 		name = args[1]
 	}
-	j := r.job(name)
+	j := r.findJob(name)
 	if j == nil {
 		if name == "" {
 			name = "current"
@@ -254,7 +254,7 @@ func (r *runner) foreground(args []string, io program.Streams) int {
 	}
 	j.process.Signal(hardware.SIGCONT)
 	if args[0] == "bg" {
-		fmt.Fprintf(io.Stdout, "[%d]%s %s &\n", j.number, r.mark(j), j.text)
+		fmt.Fprintf(io.Stdout, "[%d]%s %s &\n", j.number, r.jobMark(j), j.text)
 		return 0
 	}
 	fmt.Fprintln(io.Stdout, j.text)
@@ -266,7 +266,7 @@ func (r *runner) foreground(args []string, io program.Streams) int {
 }
 
 // parseSignal converts a signal name or number to a modeled signal. ok is false for any other.
-func signalOf(name string) (sig hardware.Signal, ok bool) {
+func parseSignal(name string) (sig hardware.Signal, ok bool) {
 	sig, ok = map[string]hardware.Signal{"15": hardware.SIGTERM, "TERM": hardware.SIGTERM, "9": hardware.SIGKILL,
 		"KILL": hardware.SIGKILL, "19": hardware.SIGSTOP, "STOP": hardware.SIGSTOP, "18": hardware.SIGCONT,
 		"CONT": hardware.SIGCONT, "2": hardware.SIGTERM, "INT": hardware.SIGTERM, "1": hardware.SIGTERM,
@@ -284,7 +284,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 			name, args = args[0], args[1:]
 		}
 		var known bool
-		sig, known = signalOf(name)
+		sig, known = parseSignal(name)
 		if name == "0" {
 			probe = true
 		} else if !known {
@@ -298,7 +298,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 	}
 	status := 0
 	for _, name := range args {
-		process := r.process(name)
+		process := r.findProcess(name)
 		switch {
 		case process == nil && strings.HasPrefix(name, "%"):
 			r.fail(io, 1, "kill: %s: no such job", name)
@@ -317,8 +317,8 @@ func (r *runner) kill(args []string, io program.Streams) int {
 }
 
 // findProcess returns the running process with the given job specification or PID, or nil.
-func (r *runner) process(name string) *hardware.Process {
-	if j := r.job(name); j != nil && j.process.Alive() {
+func (r *runner) findProcess(name string) *hardware.Process {
+	if j := r.findJob(name); j != nil && j.process.Alive() {
 		return j.process
 	}
 	for _, p := range r.Machine.Processes() {
@@ -342,7 +342,7 @@ type traps struct {
 
 // AttachProcess makes the shell the main program of p, so that it can trap the SIGTERM sent to p. Without a trap, the
 // signal's behavior is unchanged.
-func (s *Shell) Lead(p *hardware.Process) { s.process = p }
+func (s *Shell) AttachProcess(p *hardware.Process) { s.process = p }
 
 // TakeOverProcess makes the shell the main program of the MainProcess of its environment, if there is one.
 func (s *Shell) TakeOverProcess() {
@@ -352,7 +352,7 @@ func (s *Shell) TakeOverProcess() {
 
 // setSignalTrap sets the action for a signal: "" ignores it, and "-" restores the default. It reports whether the
 // signal is supported.
-func (s *Shell) onSignal(name, action string) bool {
+func (s *Shell) setSignalTrap(name, action string) bool {
 	if !slices.Contains([]string{"TERM", "15", "INT", "2", "HUP", "1", "QUIT", "3"}, name) {
 		return false
 	}
@@ -375,7 +375,7 @@ func (s *Shell) onSignal(name, action string) bool {
 }
 
 // runPendingTrap runs the SIGTERM trap if the signal has been received.
-func (r *runner) signals(io program.Streams) {
+func (r *runner) runPendingTrap(io program.Streams) {
 	if r.traps.pending {
 		r.traps.pending = false
 		status := r.Status
@@ -387,7 +387,7 @@ func (r *runner) signals(io program.Streams) {
 }
 
 // waitForJob blocks until the job ends and returns its exit status. If a trapped SIGTERM arrives first, it returns 143.
-func (r *runner) awaits(j *job) int {
+func (r *runner) waitForJob(j *job) int {
 	j.done.Then(r.proc.Scope(), func(int, error) { r.traps.changed.Broadcast() })
 	for !j.done.Done() && !r.traps.pending {
 		r.traps.changed.Wait(r.proc, sim.Forever)

@@ -7,16 +7,16 @@ import (
 )
 
 // runFor executes a for loop.
-func (r *runner) each(cmd *syntax.ForClause, io program.Streams) {
+func (r *runner) runFor(cmd *syntax.ForClause, io program.Streams) {
 	if loop, counts := cmd.Loop.(*syntax.CStyleLoop); counts {
-		r.count(loop, cmd.Do, io)
+		r.runArithmeticFor(loop, cmd.Do, io)
 		return
 	}
 	loop := cmd.Loop.(*syntax.WordIter)
 	words := r.params
 	if loop.InPos.IsValid() {
 		var ok bool
-		if words, ok = r.fields(io, loop.Items...); !ok {
+		if words, ok = r.expandFields(io, loop.Items...); !ok {
 			return
 		}
 	}
@@ -25,58 +25,58 @@ func (r *runner) each(cmd *syntax.ForClause, io program.Streams) {
 	}
 	for _, word := range words {
 		r.Assign(loop.Name.Value, word)
-		if !r.round(cmd.Do, io) {
+		if !r.runIteration(cmd.Do, io) {
 			return
 		}
 	}
 }
 
 // runArithmeticFor executes a for ((a; b; c)) loop.
-func (r *runner) count(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.Streams) {
+func (r *runner) runArithmeticFor(loop *syntax.CStyleLoop, body []*syntax.Stmt, io program.Streams) {
 	if loop.Init != nil {
-		r.arithmetic(io, loop.Init)
+		r.evalArithmetic(io, loop.Init)
 	}
 	status := 0
-	for loop.Cond == nil || r.arithmetic(io, loop.Cond) {
-		goesOn := r.round(body, io)
+	for loop.Cond == nil || r.evalArithmetic(io, loop.Cond) {
+		goesOn := r.runIteration(body, io)
 		status = r.Status
 		if !goesOn {
 			return
 		}
 		if loop.Post != nil {
-			r.arithmetic(io, loop.Post)
+			r.evalArithmetic(io, loop.Post)
 		}
 	}
 	r.Status = status
 }
 
 // runWhile executes a while or until loop.
-func (r *runner) repeat(cmd *syntax.WhileClause, io program.Streams) {
+func (r *runner) runWhile(cmd *syntax.WhileClause, io program.Streams) {
 	status := 0
-	for r.condition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returns {
-		goesOn := r.round(cmd.Do, io)
+	for r.condition(cmd.Cond, io) != cmd.Until && !r.exiting && !r.returning {
+		goesOn := r.runIteration(cmd.Do, io)
 		status = r.Status
 		if !goesOn {
 			return
 		}
 	}
-	if !r.exiting && !r.returns {
+	if !r.exiting && !r.returning {
 		r.Status = status
 	}
 }
 
 // runIteration runs a loop body once and reports whether the loop should continue.
-func (r *runner) round(body []*syntax.Stmt, io program.Streams) bool {
-	r.loops++
+func (r *runner) runIteration(body []*syntax.Stmt, io program.Streams) bool {
+	r.loopDepth++
 	r.statements(body, io)
-	r.loops--
-	if r.leave > 0 {
-		r.leave--
+	r.loopDepth--
+	if r.loopsToExit > 0 {
+		r.loopsToExit--
 		return false
 	}
-	r.skip = false
+	r.continuing = false
 	if io.Piped() {
 		r.proc.Sleep(0) // yield so that the reader of the pipe can run
 	}
-	return !r.exiting && !r.returns
+	return !r.exiting && !r.returning
 }

@@ -17,7 +17,7 @@ const (
 
 // checkNesting returns a syntax.ParseError if the script is nested too deeply.
 func checkNesting(text string) error {
-	at, deep := tooDeep(text)
+	at, deep := findExcessiveNesting(text)
 	if !deep {
 		return nil
 	}
@@ -27,7 +27,7 @@ func checkNesting(text string) error {
 
 // findExcessiveNesting returns the offset at which a script is nested deeply enough to make the parser use excessive
 // memory. It ignores quoting, so it may overestimate the depth.
-func tooDeep(text string) (at int, deep bool) {
+func findExcessiveNesting(text string) (at int, deep bool) {
 	if len(text) < maxNested {
 		return 0, false
 	}
@@ -55,7 +55,7 @@ func tooDeep(text string) (at int, deep bool) {
 		}
 		switch c {
 		case ' ', '\t', '\n':
-			if word < i && !slices.Contains(prefixes[:], text[word:i]) {
+			if word < i && !slices.Contains(commandPrefixes[:], text[word:i]) {
 				row = 0
 			}
 			word = i + 1
@@ -72,4 +72,4 @@ func tooDeep(text string) (at int, deep bool) {
 }
 
 // commandPrefixes are the keywords and operators that must be followed by another command or term.
-var prefixes = [...]string{"if", "while", "until", "time", "coproc", "function", "!", "{", "-", "+", "~"}
+var commandPrefixes = [...]string{"if", "while", "until", "time", "coproc", "function", "!", "{", "-", "+", "~"}

@@ -19,7 +19,7 @@ type options struct {
 }
 
 // lookup returns a pointer to the option with the given letter or long name, or nil if it is not supported.
-func (o *options) option(name string) *bool {
+func (o *options) lookup(name string) *bool {
 	switch name {
 	case "e", "errexit":
 		return &o.errexit
@@ -39,7 +39,7 @@ func (o *options) option(name string) *bool {
 func (o *options) flags() string {
 	all := ""
 	for _, letter := range []string{"e", "f", "u", "x"} {
-		if *o.option(letter) {
+		if *o.lookup(letter) {
 			all += letter
 		}
 	}
@@ -117,7 +117,7 @@ func ShebangOptions(script string) []string {
 		return nil
 	}
 	return slices.DeleteFunc(ParseInvocation(words[1:]).Options, func(option string) bool {
-		return new(options).option(option[1:]) == nil
+		return new(options).lookup(option[1:]) == nil
 	})
 }
 
@@ -155,9 +155,9 @@ func (r *runner) set(args []string, io program.Streams) int {
 				i++
 				name = args[i]
 			}
-			option := r.options.option(name)
+			option := r.options.lookup(name)
 			if option == nil {
-				return r.usage(io, "set", arg[:1]+name, setUsage)
+				return r.reportInvalidOption(io, "set", arg[:1]+name, setUsage)
 			}
 			*option = arg[0] == '-'
 		}
@@ -200,18 +200,18 @@ func (r *runner) read(args []string, io program.Streams) int {
 				array = names[0]
 			}
 		default:
-			return r.usage(io, "read", option, "read [-r] [-a ARRAY] [-p PROMPT] [NAME...]")
+			return r.reportInvalidOption(io, "read", option, "read [-r] [-a ARRAY] [-p PROMPT] [NAME...]")
 		}
 		names = names[1:]
 	}
-	line := io.Stdin.Line(r.proc)
+	line := io.Stdin.ReadLine(r.proc)
 	text, whole := strings.CutSuffix(line, "\n")
 	for !raw && whole && strings.HasSuffix(text, `\`) && !strings.HasSuffix(text, `\\`) {
 		var more string
-		more, whole = strings.CutSuffix(io.Stdin.Line(r.proc), "\n")
+		more, whole = strings.CutSuffix(io.Stdin.ReadLine(r.proc), "\n")
 		text = strings.TrimSuffix(text, `\`) + more
 	}
-	config := r.config(io)
+	config := r.expandConfig(io)
 	switch {
 	case array != "":
 		r.Vars[array] = expand.Variable{Set: true, Kind: expand.Indexed,
@@ -242,13 +242,13 @@ func (r *runner) mapfile(args []string, io program.Streams) int {
 		case arg == "-t":
 			trim = true
 		case strings.HasPrefix(arg, "-"):
-			return r.usage(io, args[0], arg, args[0]+" [-t] [ARRAY]")
+			return r.reportInvalidOption(io, args[0], arg, args[0]+" [-t] [ARRAY]")
 		default:
 			name = arg
 		}
 	}
 	lines := []string{}
-	for line := io.Stdin.Line(r.proc); line != ""; line = io.Stdin.Line(r.proc) {
+	for line := io.Stdin.ReadLine(r.proc); line != ""; line = io.Stdin.ReadLine(r.proc) {
 		if trim {
 			line = strings.TrimSuffix(line, "\n")
 		}

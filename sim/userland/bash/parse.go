@@ -18,26 +18,26 @@ import (
 func Parse(text string, vars map[string]expand.Variable) (*syntax.File, error) {
 	file, err := parse(text)
 	first := err
-	for mended := 0; err != nil; mended++ {
-		var wrong syntax.ParseError
-		var foreign syntax.LangError // syntax of another shell dialect, such as a.b
-		if !errors.As(err, &wrong) && errors.As(err, &foreign) {
-			wrong.Pos = foreign.Pos
+	for repairs := 0; err != nil; repairs++ {
+		var parseErr syntax.ParseError
+		var langErr syntax.LangError // syntax of another shell dialect, such as a.b
+		if !errors.As(err, &parseErr) && errors.As(err, &langErr) {
+			parseErr.Pos = langErr.Pos
 		}
-		from, to := subscript(text, int(wrong.Pos.Offset()))
-		if from < 0 || mended == maxNested {
+		from, to := findSubscript(text, int(parseErr.Pos.Offset()))
+		if from < 0 || repairs == maxNested {
 			return nil, first
 		}
 		text = text[:from] + `"` + text[from:to] + `"` + text[to:]
 		file, err = parse(text)
 	}
-	tables := tablesOf(file, vars)
+	tables := associativeArrayPredicate(file, vars)
 	if quoted := quoteKeys(text, file, tables); quoted != text {
 		if file, err = parse(quoted); err != nil {
 			return nil, err
 		}
 	}
-	countElements(file, tables)
+	rewriteLengthExpansions(file, tables)
 	return file, nil
 }
 
@@ -48,10 +48,10 @@ func parse(text string) (*syntax.File, error) {
 	return syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 }
 
-var beforeSubscript = regexp.MustCompile(`[A-Za-z_]\w*$`)
+var trailingNamePattern = regexp.MustCompile(`[A-Za-z_]\w*$`)
 
 // findSubscript returns the bounds of the unquoted array subscript around offset at. from is -1 if there is none.
-func subscript(text string, at int) (from, to int) {
+func findSubscript(text string, at int) (from, to int) {
 	for at = min(at, len(text)); at > 0 && text[at-1] != '['; at-- {
 		if strings.IndexByte("]\"'\n", text[at-1]) >= 0 {
 			return -1, -1
@@ -59,7 +59,7 @@ func subscript(text string, at int) (from, to int) {
 	}
 	length := strings.IndexAny(text[at:], "]\"'\n")
 	if at == 0 || length < 1 || text[at+length] != ']' ||
-		!beforeSubscript.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // a subscript in an array literal has no name before it, as in m=([a b]=1)
+		!trailingNamePattern.MatchString(text[:at-1]) && !strings.HasPrefix(text[at+length:], "]=") { // a subscript in an array literal has no name before it, as in m=([a b]=1)
 		return -1, -1
 	}
 	return at, at + length
@@ -67,7 +67,7 @@ func subscript(text string, at int) (from, to int) {
 
 // associativeArrayPredicate returns a function that reports whether a variable is an associative array, either in vars
 // or by a declaration in the script.
-func tablesOf(file *syntax.File, vars map[string]expand.Variable) func(name string) bool {
+func associativeArrayPredicate(file *syntax.File, vars map[string]expand.Variable) func(name string) bool {
 	declared := map[string]bool{}
 	syntax.Walk(file, func(node syntax.Node) bool {
 		if clause, ok := node.(*syntax.DeclClause); ok {
@@ -117,18 +117,18 @@ func quoteKeys(text string, file *syntax.File, isTable func(name string) bool) s
 }
 
 // valuesSuffix, appended to the name of an associative array, refers to the array's values as an indexed array.
-const valuesOf = "[values]"
+const valuesSuffix = "[values]"
 
 // rewriteLengthExpansions makes ${#m[@]} count the values of the associative array m, because the expand package only
 // supports the length of indexed arrays.
-func countElements(file *syntax.File, isTable func(name string) bool) {
+func rewriteLengthExpansions(file *syntax.File, isTable func(name string) bool) {
 	syntax.Walk(file, func(node syntax.Node) bool {
 		exp, ok := node.(*syntax.ParamExp)
 		if !ok || !exp.Length || exp.Param == nil || !isTable(exp.Param.Value) {
 			return true
 		}
 		if index, isWord := exp.Index.(*syntax.Word); isWord && (index.Lit() == "@" || index.Lit() == "*") {
-			exp.Param.Value += valuesOf
+			exp.Param.Value += valuesSuffix
 		}
 		return true
 	})
@@ -137,6 +137,6 @@ func countElements(file *syntax.File, isTable func(name string) bool) {
 // Incomplete reports whether a parse error could be resolved by more input. Unlike syntax.IsIncomplete, it also
 // recognizes an unclosed here-document with a quoted delimiter.
 func Incomplete(err error) bool {
-	var wrong syntax.ParseError
-	return syntax.IsIncomplete(err) || errors.As(err, &wrong) && strings.HasPrefix(wrong.Text, "unclosed here-document")
+	var parseErr syntax.ParseError
+	return syntax.IsIncomplete(err) || errors.As(err, &parseErr) && strings.HasPrefix(parseErr.Text, "unclosed here-document")
 }

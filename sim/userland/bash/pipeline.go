@@ -9,14 +9,14 @@ import (
 
 // pipeline runs the stages of a | b | c concurrently, each in a subshell, and waits for all of them.
 func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
-	sides, both := flatten(cmd)
-	last := len(sides) - 1
-	if !r.afford(program.Processes, last, io) {
+	stages, both := flattenPipeline(cmd)
+	last := len(stages) - 1
+	if !r.charge(program.Processes, last, io) {
 		return
 	}
 	ends := make([]*sim.Future[int], last)
 	from, cause := io.Stdin, r.proc.Kernel().Cause()
-	for i, side := range sides[:last] {
+	for i, side := range stages[:last] {
 		in := from
 		out := &program.Pipe{}
 		done := sim.NewFuture[int]()
@@ -26,38 +26,38 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 		}
 		r.proc.Scope().Go("pipe", func(p *sim.Proc) {
 			p.Because(cause)
-			status := r.subshell(p).run(side, streams)
+			status := r.subshell(p).runToExit(side, streams)
 			if i > 0 {
-				in.Leave()
+				in.CloseRead()
 			}
-			out.End()
+			out.CloseWrite()
 			done.Resolve(status, nil)
 		})
 		from, ends[i] = out, done
 	}
 	r.proc.Sleep(0) // let the upstream stages run first, until they block
 	p := r.proc
-	statuses := make([]int, 0, len(sides))
-	status := r.subshell(p).run(sides[last], program.Streams{Stdin: from, Stdout: io.Stdout, Stderr: io.Stderr})
-	from.Leave()
+	statuses := make([]int, 0, len(stages))
+	status := r.subshell(p).runToExit(stages[last], program.Streams{Stdin: from, Stdout: io.Stdout, Stderr: io.Stderr})
+	from.CloseRead()
 	for _, done := range ends {
 		before, _ := done.Await(p, sim.Forever) // cannot fail: there is no deadline
 		statuses = append(statuses, before)
 	}
-	r.pipe = append(statuses, status)
+	r.pipeStatus = append(statuses, status)
 	r.Status = status
 	for i := last; i >= 0 && r.Status == 0 && r.options.pipefail; i-- {
-		r.Status = r.pipe[i]
+		r.Status = r.pipeStatus[i]
 	}
 }
 
 // flattenPipeline returns the stages of a pipeline and, for each pipe, whether it also carries standard error (|&).
-func flatten(cmd *syntax.BinaryCmd) (sides []*syntax.Stmt, both []bool) {
+func flattenPipeline(cmd *syntax.BinaryCmd) (stages []*syntax.Stmt, pipesStderr []bool) {
 	inner, ok := cmd.X.Cmd.(*syntax.BinaryCmd)
 	if ok && (inner.Op == syntax.Pipe || inner.Op == syntax.PipeAll) && len(cmd.X.Redirs) == 0 && !cmd.X.Negated {
-		sides, both = flatten(inner)
+		stages, pipesStderr = flattenPipeline(inner)
 	} else {
-		sides = []*syntax.Stmt{cmd.X}
+		stages = []*syntax.Stmt{cmd.X}
 	}
-	return append(sides, cmd.Y), append(both, cmd.Op == syntax.PipeAll)
+	return append(stages, cmd.Y), append(pipesStderr, cmd.Op == syntax.PipeAll)
 }

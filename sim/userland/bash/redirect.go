@@ -16,19 +16,19 @@ import (
 
 // outputFile is the target of an output redirection. Writes are buffered until the end of the current virtual instant
 // or of the command. Unlike in bash, > does not truncate the file before the command reads it.
-type file struct {
-	machine *hardware.Machine
-	path    string
-	mine    []byte // the file's content after the last flush
-	fresh   []byte // data not yet flushed to the file
-	opened  bool   // the file has been created or truncated, or already existed for appending
-	timer   sim.Timer
-	err     error
+type outputFile struct {
+	machine  *hardware.Machine
+	path     string
+	written  []byte // the file's content after the last flush
+	buffered []byte // data not yet flushed to the file
+	opened   bool   // the file has been created or truncated, or already existed for appending
+	timer    sim.Timer
+	err      error
 }
 
 // Write implements io.Writer. A full disk is reported when the file is closed.
-func (f *file) Write(b []byte) (int, error) {
-	f.fresh = append(f.fresh, b...)
+func (f *outputFile) Write(b []byte) (int, error) {
+	f.buffered = append(f.buffered, b...)
 	if !f.timer.Pending() {
 		f.timer = f.machine.Scope().After(0, "write", f.flush)
 	}
@@ -36,42 +36,42 @@ func (f *file) Write(b []byte) (int, error) {
 }
 
 // Put replaces the file's content, including any output that other commands have written to it.
-func (f *file) Put(content hardware.Content) {
+func (f *outputFile) Put(content hardware.Content) {
 	f.timer.Stop()
 	f.opened = true
-	f.fresh = nil
-	f.mine = nil
+	f.buffered = nil
+	f.written = nil
 	if err := f.machine.Disk().Write(f.path, content); err != nil && f.err == nil {
 		f.err = err
 	}
 }
 
-func (f *file) flush() {
+func (f *outputFile) flush() {
 	disk := f.machine.Disk()
 	now, err := disk.ReadFile(f.path)
 	switch {
 	case f.opened && err != nil:
-		f.fresh = nil // the file has been removed, so discard the output
+		f.buffered = nil // the file has been removed, so discard the output
 		return
-	case f.opened && (len(now) != len(f.mine) || len(now) > 0 && &now[0] != &f.mine[0]):
-		f.mine = slices.Clip(now) // another writer has modified the file
+	case f.opened && (len(now) != len(f.written) || len(now) > 0 && &now[0] != &f.written[0]):
+		f.written = slices.Clip(now) // another writer has modified the file
 	}
-	if int64(len(f.fresh)) > disk.Room() { // check first, to avoid building content that would not fit
-		f.fresh, f.err = nil, hardware.ErrNoSpace
+	if int64(len(f.buffered)) > disk.Available() { // check first, to avoid building content that would not fit
+		f.buffered, f.err = nil, hardware.ErrNoSpace
 		return
 	}
-	f.mine = append(f.mine, f.fresh...)
+	f.written = append(f.written, f.buffered...)
 	write := disk.Write
 	if f.opened {
 		write = disk.Append
 	}
-	f.opened, f.fresh = true, nil
-	if err := write(f.path, hardware.Bytes(f.mine)); err != nil && f.err == nil {
+	f.opened, f.buffered = true, nil
+	if err := write(f.path, hardware.Bytes(f.written)); err != nil && f.err == nil {
 		f.err = err
 	}
 }
 
-func (f *file) close() error {
+func (f *outputFile) close() error {
 	if f.timer.Stop() || !f.opened {
 		f.flush()
 	}
@@ -80,14 +80,14 @@ func (f *file) close() error {
 
 // redirect applies redirections and returns the new streams and the files that the caller must close after the command.
 // On failure it prints an error and returns false.
-func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (program.Streams, []*file, bool) {
-	var files []*file
+func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (program.Streams, []*outputFile, bool) {
+	var files []*outputFile
 	for _, redir := range list {
 		word := ""
 		if redir.Op != syntax.Hdoc && redir.Op != syntax.DashHdoc {
-			words, ok := r.fields(streams, redir.Word)
+			words, ok := r.expandFields(streams, redir.Word)
 			if redir.Op == syntax.WordHdoc && ok {
-				word, ok = r.literal(redir.Word, streams)
+				word, ok = r.expandLiteral(redir.Word, streams)
 				words = []string{word}
 			}
 			if !ok || len(words) != 1 {
@@ -108,17 +108,17 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 		switch redir.Op {
 		case syntax.RdrOut, syntax.RdrClob, syntax.AppOut, syntax.RdrAll, syntax.AppAll:
 			var to io.Writer
-			to, ok = r.create(word, redir.Op == syntax.AppOut || redir.Op == syntax.AppAll, streams)
-			if f, isFile := to.(*file); isFile {
+			to, ok = r.openOutput(word, redir.Op == syntax.AppOut || redir.Op == syntax.AppAll, streams)
+			if f, isFile := to.(*outputFile); isFile {
 				files = append(files, f)
 			}
 			if all := redir.Op == syntax.RdrAll || redir.Op == syntax.AppAll; ok {
-				streams = directed(streams, to, number != "2", number == "2" || all)
+				streams = redirectOutputs(streams, to, number != "2", number == "2" || all)
 			}
 		case syntax.DplOut:
 			streams, ok = r.duplicate(streams, number, word)
 		default:
-			streams.Stdin, ok = r.input(redir, word, streams)
+			streams.Stdin, ok = r.openInput(redir, word, streams)
 		}
 		if !ok {
 			return streams, files, false
@@ -127,7 +127,7 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 	return streams, files, true
 }
 
-func directed(s program.Streams, to io.Writer, out, errs bool) program.Streams {
+func redirectOutputs(s program.Streams, to io.Writer, out, errs bool) program.Streams {
 	if out {
 		s.Stdout = to
 	}
@@ -144,16 +144,16 @@ func (r *runner) duplicate(s program.Streams, number, word string) (program.Stre
 		r.fail(s, 1, "%s: Bad file descriptor", word)
 		return s, false
 	}
-	return directed(s, to, number != "2", number == "2"), true
+	return redirectOutputs(s, to, number != "2", number == "2"), true
 }
 
 // openInput returns the pipe for an input redirection: <, a here-document or a here-string.
-func (r *runner) input(redir *syntax.Redirect, word string, streams program.Streams) (*program.Pipe, bool) {
+func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.Streams) (*program.Pipe, bool) {
 	switch redir.Op {
 	case syntax.RdrIn:
 		path := r.Path(word)
 		if path == "/dev/null" {
-			return program.Text(""), true
+			return program.TextPipe(""), true
 		}
 		if device := r.Device(path, r.proc); device != nil {
 			return device, true
@@ -164,17 +164,17 @@ func (r *runner) input(redir *syntax.Redirect, word string, streams program.Stre
 		} else if err != nil {
 			r.fail(streams, 1, "%s: No such file or directory", word)
 		}
-		return program.Text(string(data)), err == nil
+		return program.TextPipe(string(data)), err == nil
 	case syntax.Hdoc, syntax.DashHdoc:
-		if redir.Hdoc != nil && !r.afford(program.Memory, r.replaced(redir.Hdoc), streams) {
+		if redir.Hdoc != nil && !r.charge(program.Memory, r.estimateReplacementSize(redir.Hdoc), streams) {
 			return nil, false
 		}
-		text, err := expand.Document(r.config(streams), redir.Hdoc)
-		if quotes(redir.Word) && redir.Hdoc != nil {
+		text, err := expand.Document(r.expandConfig(streams), redir.Hdoc)
+		if isQuotedDelimiter(redir.Word) && redir.Hdoc != nil {
 			text = redir.Hdoc.Lit()
 		}
 		if err != nil {
-			r.failed(streams, err)
+			r.reportExpansionError(streams, err)
 			return nil, false
 		}
 		if redir.Op == syntax.DashHdoc {
@@ -184,22 +184,22 @@ func (r *runner) input(redir *syntax.Redirect, word string, streams program.Stre
 			}
 			text = strings.Join(lines, "")
 		}
-		return program.Text(text), true
+		return program.TextPipe(text), true
 	case syntax.WordHdoc:
-		return program.Text(word + "\n"), true
+		return program.TextPipe(word + "\n"), true
 	}
 	r.fail(streams, program.ExitUsage, "the redirection %s is not modelled by ksim", redir.Op)
 	return nil, false
 }
 
 // isQuotedDelimiter reports whether a here-document's delimiter is quoted, which disables expansion in the document.
-func quotes(end *syntax.Word) bool {
+func isQuotedDelimiter(end *syntax.Word) bool {
 	_, plain := end.Parts[0].(*syntax.Lit)
 	return !plain || strings.Contains(end.Lit(), `\`)
 }
 
 // openOutput opens the target of an output redirection.
-func (r *runner) create(word string, appends bool, streams program.Streams) (io.Writer, bool) {
+func (r *runner) openOutput(word string, appends bool, streams program.Streams) (io.Writer, bool) {
 	name := r.Path(word)
 	switch {
 	case name == "/dev/null":
@@ -215,5 +215,5 @@ func (r *runner) create(word string, appends bool, streams program.Streams) (io.
 		r.fail(streams, 1, "%s: No such file or directory", word)
 		return nil, false
 	}
-	return &file{machine: r.Machine, path: name, opened: appends && r.Machine.Disk().Exists(name)}, true
+	return &outputFile{machine: r.Machine, path: name, opened: appends && r.Machine.Disk().Exists(name)}, true
 }

@@ -16,23 +16,23 @@ import (
 // runner is the interpreter state of a Shell while it executes statements.
 type runner struct {
 	*Shell
-	proc    *sim.Proc
-	cause   sim.EventID        // the trace event of the scenario step or command that started the shell
-	tested  int                // number of enclosing conditions; inside one, a failure does not trigger set -e
-	exiting bool               // the shell is exiting
-	stays   bool               // only the current command is aborted, for exceeding a limit; the shell stays open
-	returns bool               // the current function or sourced file is returning
-	loops   int                // number of enclosing loops
-	leave   int                // number of loops that a break or continue still has to exit
-	skip    bool               // a continue is in progress
-	locals  []map[string]saved // for each active function call, the variables that its locals shadow
-	sourced int                // number of files currently being sourced
-	opened  []string           // temporary files created for <(...)
-	answers bool               // a $(...) has set the exit status during the current command
+	proc                  *sim.Proc
+	cause                 sim.EventID                // the trace event of the scenario step or command that started the shell
+	conditionDepth        int                        // number of enclosing conditions; inside one, a failure does not trigger set -e
+	exiting               bool                       // the shell is exiting
+	keepShell             bool                       // only the current command is aborted, for exceeding a limit; the shell stays open
+	returning             bool                       // the current function or sourced file is returning
+	loopDepth             int                        // number of enclosing loops
+	loopsToExit           int                        // number of loops that a break or continue still has to exit
+	continuing            bool                       // a continue is in progress
+	locals                []map[string]savedVariable // for each active function call, the variables that its locals shadow
+	sourceDepth           int                        // number of files currently being sourced
+	substitutionFiles     []string                   // temporary files created for <(...)
+	substitutionSetStatus bool                       // a $(...) has set the exit status during the current command
 }
 
 // stopped reports whether an exit, return, break or continue is skipping the remaining statements.
-func (r *runner) stopped() bool { return r.exiting || r.returns || r.leave > 0 || r.skip }
+func (r *runner) stopped() bool { return r.exiting || r.returning || r.loopsToExit > 0 || r.continuing }
 
 func (r *runner) statements(list []*syntax.Stmt, io program.Streams) {
 	for _, stmt := range list {
@@ -44,21 +44,21 @@ func (r *runner) statements(list []*syntax.Stmt, io program.Streams) {
 }
 
 func (r *runner) fail(io program.Streams, status int, format string, args ...any) {
-	r.Complain(io.Stderr, "bash: "+format, args...)
+	r.PrintError(io.Stderr, "bash: "+format, args...)
 	r.Status = status
 }
 
 // maxDepth limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
 // value is far above what scripts need.
-const deepest = 1000
+const maxDepth = 1000
 
 // stepsPerCommand is the budget cost of one shell command, in awk steps. A heuristic: a command takes ten times as long
 // as a step, but is charged less so that scripts can do more.
-const heavy = 3
+const stepsPerCommand = 3
 
 // charge charges work to the shell's budget. If the budget is exceeded, it prints an error, aborts the current command
 // and returns false.
-func (r *runner) afford(kind program.Work, n int, io program.Streams) bool {
+func (r *runner) charge(kind program.WorkKind, n int, io program.Streams) bool {
 	if r.Budget.Spend(r.proc, kind, n) {
 		return true
 	}
@@ -66,22 +66,22 @@ func (r *runner) afford(kind program.Work, n int, io program.Streams) bool {
 	if r.Budget.Killed() {
 		r.Status = program.ExitKilled
 	}
-	if what := r.Budget.Complaint(); what != "" {
+	if what := r.Budget.TakeError(); what != "" {
 		r.fail(io, r.Status, "%s", what)
 	}
-	r.exiting, r.stays = true, true
+	r.exiting, r.keepShell = true, true
 	return false
 }
 
 func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 	r.Depth++
 	defer func() { r.Depth-- }()
-	if !r.afford(program.Steps, heavy, io) {
+	if !r.charge(program.Steps, stepsPerCommand, io) {
 		return
 	}
-	if r.Depth > deepest {
-		r.fail(io, 1, "maximum nesting level exceeded (%d)", deepest)
-		r.exiting, r.stays = true, true
+	if r.Depth > maxDepth {
+		r.fail(io, 1, "maximum nesting level exceeded (%d)", maxDepth)
+		r.exiting, r.keepShell = true, true
 		return
 	}
 	if what := Unsupported(stmt); what != "" {
@@ -89,7 +89,7 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		return
 	}
 	if stmt.Background {
-		r.background(stmt, io)
+		r.startJob(stmt, io)
 		return
 	}
 	unredirected := io
@@ -101,13 +101,13 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		switch err := f.close(); {
 		case errors.Is(err, hardware.ErrNoSpace):
 			r.Status = 1
-			fmt.Fprintf(io.Stderr, "%s: write error: No space left on device\n", writer(stmt.Cmd))
+			fmt.Fprintf(io.Stderr, "%s: write error: No space left on device\n", errorPrefix(stmt.Cmd))
 		case err != nil:
 			r.fail(io, 1, "%s: %v", f.path, err)
 		}
 	}
 	if !r.stopped() {
-		r.signals(unredirected) // run traps before set -e acts on the status of an interrupted wait
+		r.runPendingTrap(unredirected) // run traps before set -e acts on the status of an interrupted wait
 	}
 	if stmt.Negated {
 		if r.Status == 0 {
@@ -117,12 +117,12 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 		}
 		return
 	}
-	if r.Status != 0 && r.tested == 0 && !r.stopped() && !listed(stmt.Cmd) {
+	if r.Status != 0 && r.conditionDepth == 0 && !r.stopped() && !isAndOrList(stmt.Cmd) {
 		if r.onError != "" {
 			status := r.Status
-			r.tested++
+			r.conditionDepth++
 			r.eval(r.onError, io)
-			r.tested--
+			r.conditionDepth--
 			r.Status = status
 		}
 		r.exiting = r.exiting || r.options.errexit
@@ -131,7 +131,7 @@ func (r *runner) statement(stmt *syntax.Stmt, io program.Streams) {
 
 // errorPrefix returns the name under which a command's write errors are reported: that of the program, or bash for the
 // shell itself.
-func writer(cmd syntax.Command) string {
+func errorPrefix(cmd syntax.Command) string {
 	call, ok := cmd.(*syntax.CallExpr)
 	switch {
 	case !ok || len(call.Args) == 0 || call.Args[0].Lit() == "":
@@ -143,7 +143,7 @@ func writer(cmd syntax.Command) string {
 }
 
 // isAndOrList reports whether cmd is an && or || list, whose parts have already been checked for failure individually.
-func listed(cmd syntax.Command) bool {
+func isAndOrList(cmd syntax.Command) bool {
 	binary, ok := cmd.(*syntax.BinaryCmd)
 	return ok && (binary.Op == syntax.AndStmt || binary.Op == syntax.OrStmt)
 }
@@ -155,24 +155,24 @@ func (r *runner) command(cmd syntax.Command, io program.Streams) {
 	case *syntax.CallExpr:
 		r.call(cmd, io)
 	case *syntax.BinaryCmd:
-		r.binary(cmd, io)
+		r.runBinaryCmd(cmd, io)
 	case *syntax.Block:
 		r.statements(cmd.Stmts, io)
 	case *syntax.Subshell:
 		inner := r.subshell(r.proc)
 		inner.statements(cmd.Stmts, io)
-		inner.End(r.proc, io)
+		inner.RunExitTrap(r.proc, io)
 		r.Status = inner.Status
 	case *syntax.DeclClause:
 		r.declare(cmd, io)
 	case *syntax.IfClause:
-		r.choose(cmd, io)
+		r.runIf(cmd, io)
 	case *syntax.CaseClause:
-		r.choosePattern(cmd, io)
+		r.runCase(cmd, io)
 	case *syntax.ForClause:
-		r.each(cmd, io)
+		r.runFor(cmd, io)
 	case *syntax.WhileClause:
-		r.repeat(cmd, io)
+		r.runWhile(cmd, io)
 	case *syntax.FuncDecl:
 		if r.functions == nil {
 			r.functions = map[string]*syntax.Stmt{}
@@ -182,11 +182,11 @@ func (r *runner) command(cmd syntax.Command, io program.Streams) {
 	case *syntax.TestClause:
 		r.Status = r.test(cmd.X, io)
 	case *syntax.ArithmCmd:
-		r.arithmetic(io, cmd.X)
+		r.evalArithmetic(io, cmd.X)
 	case *syntax.LetClause:
 		r.let(cmd, io)
 	case *syntax.TimeClause:
-		r.timed(cmd, io)
+		r.runTimed(cmd, io)
 	}
 }
 
@@ -210,14 +210,14 @@ func Unsupported(stmt *syntax.Stmt) string {
 	return ""
 }
 
-func (r *runner) binary(cmd *syntax.BinaryCmd, io program.Streams) {
+func (r *runner) runBinaryCmd(cmd *syntax.BinaryCmd, io program.Streams) {
 	if cmd.Op != syntax.AndStmt && cmd.Op != syntax.OrStmt {
 		r.pipeline(cmd, io)
 		return
 	}
-	r.tested++
+	r.conditionDepth++
 	r.statement(cmd.X, io)
-	r.tested--
+	r.conditionDepth--
 	if (r.Status == 0) == (cmd.Op == syntax.AndStmt) && !r.stopped() {
 		r.statement(cmd.Y, io)
 	}
@@ -225,13 +225,13 @@ func (r *runner) binary(cmd *syntax.BinaryCmd, io program.Streams) {
 
 // condition runs the condition of an if, while or until, and reports whether it succeeded.
 func (r *runner) condition(list []*syntax.Stmt, io program.Streams) bool {
-	r.tested++
+	r.conditionDepth++
 	r.statements(list, io)
-	r.tested--
+	r.conditionDepth--
 	return r.Status == 0
 }
 
-func (r *runner) choose(cmd *syntax.IfClause, io program.Streams) {
+func (r *runner) runIf(cmd *syntax.IfClause, io program.Streams) {
 	for ; cmd != nil; cmd = cmd.Else {
 		if len(cmd.Cond) > 0 && !r.condition(cmd.Cond, io) {
 			if r.stopped() {
@@ -245,8 +245,8 @@ func (r *runner) choose(cmd *syntax.IfClause, io program.Streams) {
 	r.Status = 0
 }
 
-func (r *runner) choosePattern(cmd *syntax.CaseClause, io program.Streams) {
-	word, ok := r.literal(cmd.Word, io)
+func (r *runner) runCase(cmd *syntax.CaseClause, io program.Streams) {
+	word, ok := r.expandLiteral(cmd.Word, io)
 	if !ok {
 		return
 	}
@@ -256,7 +256,7 @@ func (r *runner) choosePattern(cmd *syntax.CaseClause, io program.Streams) {
 	for _, item := range cmd.Items {
 		matches := falls
 		for _, p := range item.Patterns {
-			matches = matches || r.matches(p, word, io)
+			matches = matches || r.matchesPattern(p, word, io)
 		}
 		if !matches {
 			continue
@@ -275,7 +275,7 @@ func (r *runner) choosePattern(cmd *syntax.CaseClause, io program.Streams) {
 	}
 }
 
-func (r *runner) timed(cmd *syntax.TimeClause, io program.Streams) {
+func (r *runner) runTimed(cmd *syntax.TimeClause, io program.Streams) {
 	began := r.proc.Now()
 	if cmd.Stmt != nil {
 		r.statement(cmd.Stmt, io)
@@ -292,14 +292,14 @@ func (r *runner) timed(cmd *syntax.TimeClause, io program.Streams) {
 }
 
 func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
-	opened := len(r.opened)
-	defer r.closeFiles(opened)
-	r.answers = false
-	words, ok := r.unaliased(cmd.Args, io)
+	opened := len(r.substitutionFiles)
+	defer r.removeSubstitutionFiles(opened)
+	r.substitutionSetStatus = false
+	words, ok := r.expandAlias(cmd.Args, io)
 	if !ok {
 		return
 	}
-	args, ok := r.fields(io, words...)
+	args, ok := r.expandFields(io, words...)
 	if !ok {
 		return
 	}
@@ -309,18 +309,18 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 				return
 			}
 		}
-		if !r.answers { // otherwise keep the status of the last $(...)
+		if !r.substitutionSetStatus { // otherwise keep the status of the last $(...)
 			r.Status = 0
 		}
 		return
 	}
 	if len(cmd.Assigns) > 0 {
-		outer := map[string]saved{}
+		outer := map[string]savedVariable{}
 		for _, a := range cmd.Assigns {
-			r.save(outer, a.Name.Value)
+			r.saveVariable(outer, a.Name.Value)
 			r.assign(a, io, attributes{exported: true})
 		}
-		defer r.restore(outer)
+		defer r.restoreVariables(outer)
 	}
 	if r.options.xtrace {
 		r.trace(args, io)
@@ -329,7 +329,7 @@ func (r *runner) call(cmd *syntax.CallExpr, io program.Streams) {
 }
 
 // expandAlias replaces the first word of a command with its alias, if it has one.
-func (r *runner) unaliased(words []*syntax.Word, io program.Streams) ([]*syntax.Word, bool) {
+func (r *runner) expandAlias(words []*syntax.Word, io program.Streams) ([]*syntax.Word, bool) {
 	if len(words) == 0 || r.aliases[words[0].Lit()] == "" {
 		return words, true
 	}
@@ -353,45 +353,45 @@ func (r *runner) trace(args []string, io program.Streams) {
 // execute runs a function, builtin or program with already expanded arguments.
 func (r *runner) execute(args []string, io program.Streams) {
 	if body := r.functions[args[0]]; body != nil {
-		r.invoke(body, args, io)
+		r.callFunction(body, args, io)
 		return
 	}
-	if run := builtin(args); run != nil {
+	if run := findBuiltin(args); run != nil {
 		r.Status = run(r, args, io)
 		return
 	}
-	r.program(args, io)
+	r.runProgram(args, io)
 }
 
 // callFunction runs a shell function.
-func (r *runner) invoke(body *syntax.Stmt, args []string, io program.Streams) {
-	params, loops := r.params, r.loops
+func (r *runner) callFunction(body *syntax.Stmt, args []string, io program.Streams) {
+	params, loops := r.params, r.loopDepth
 	if len(r.locals) > 200 { // A heuristic: this recursion limit is far above what scripts need.
 		r.fail(io, 1, "%s: maximum function nesting level exceeded (200)", args[0])
 		return
 	}
-	r.params, r.loops = args[1:], 0
-	r.locals = append(r.locals, map[string]saved{})
+	r.params, r.loopDepth = args[1:], 0
+	r.locals = append(r.locals, map[string]savedVariable{})
 	r.statement(body, io)
 	last := len(r.locals) - 1
-	r.restore(r.locals[last])
+	r.restoreVariables(r.locals[last])
 	r.params = params
-	r.loops = loops
+	r.loopDepth = loops
 	r.locals = r.locals[:last]
-	r.returns = false
+	r.returning = false
 }
 
 // sigpipe is the panic value that terminates a program when it writes to a pipe without a reader.
 type sigpipe struct{}
 
 // runProgram runs a command that is neither a function nor an interpreter builtin.
-func (r *runner) program(args []string, io program.Streams) {
-	if r.Examines() {
+func (r *runner) runProgram(args []string, io program.Streams) {
+	if r.IsGrading() {
 		if name := program.ProgramAt(args[0]); r.Find(name) != nil {
 			args = append([]string{name}, args[1:]...)
 		}
 	}
-	if r.file(args, io) {
+	if r.tryRunFile(args, io) {
 		return
 	}
 	command := r.Find(args[0])
@@ -402,27 +402,27 @@ func (r *runner) program(args []string, io program.Streams) {
 	defer func() {
 		if v := recover(); v == (sigpipe{}) {
 			r.Status = program.ExitPipe
-			if r.afford(program.Steps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
+			if r.charge(program.Steps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
 				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf" // echo and printf are builtins, so SIGPIPE terminates the shell itself
 			}
 		} else if v != nil {
 			panic(v)
 		}
 	}()
-	cause := r.tell(args)
+	cause := r.traceCommand(args)
 	c := &program.Call{Env: r.Environment, Proc: r.proc, Args: args, Cause: cause, Find: r.Find,
 		Exec: func(p *sim.Proc, env *program.Environment, args []string, s program.Streams) int {
 			p.Because(cause)
 			return r.Execute(p, env, args, s)
 		},
-		Streams: io.OnPipe(func() { panic(sigpipe{}) }).Counted(func(n int) bool {
+		Streams: io.OnBrokenPipe(func() { panic(sigpipe{}) }).WithWriteLimit(func(n int) bool {
 			return r.Budget.Spend(r.proc, program.Bytes, n)
 		})}
 	r.Status = command.Run(c)
-	r.afford(program.Steps, 0, io) // report an exceeded budget here, since a separate process such as kubectl does not
+	r.charge(program.Steps, 0, io) // report an exceeded budget here, since a separate process such as kubectl does not
 	r.exiting = r.exiting || c.Exit
 	if c.Login != nil && io.Stdin.TTY() != nil {
-		r.Status = r.converse(c.Login, args[0], io)
+		r.Status = r.runInteractive(c.Login, args[0], io)
 	} else if c.Login != nil {
 		r.Login = c.Login
 	}
@@ -430,7 +430,7 @@ func (r *runner) program(args []string, io program.Streams) {
 
 // traceCommand records a command in the trace and makes it the cause of subsequent events. Commands that a scenario
 // runs to set up its cluster are not recorded, because no user typed them; they keep the existing cause.
-func (r *runner) tell(args []string) (cause sim.EventID) {
+func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 	r.proc.Because(r.cause)
 	if r.cause != 0 && r.proc.Kernel().Trace().Event(r.cause).Level != sim.Fault {
 		return r.cause

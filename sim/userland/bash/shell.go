@@ -25,24 +25,24 @@ type Shell struct {
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
-	Prompt bool
+	Interactive bool
 	// History holds the commands that the user has typed, for the history builtin.
-	Typed []string
+	History []string
 
-	name      string   // the value of $0
-	params    []string // the positional parameters $1, $2, ...
-	functions map[string]*syntax.Stmt
-	aliases   map[string]string
-	options   options
-	onExit    string // the command set with trap ... EXIT
-	onError   string // the command set with trap ... ERR
-	traps     *traps
-	process   *hardware.Process // the process whose main program this shell is, if any
-	jobs      []*job
-	outer     []*job // the parent shell's jobs, which a subshell can list but not wait for
-	started   int    // $!, the PID of the last job
-	pipe      []int
-	since     sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
+	name       string   // the value of $0
+	params     []string // the positional parameters $1, $2, ...
+	functions  map[string]*syntax.Stmt
+	aliases    map[string]string
+	options    options
+	onExit     string // the command set with trap ... EXIT
+	onError    string // the command set with trap ... ERR
+	traps      *traps
+	process    *hardware.Process // the process whose main program this shell is, if any
+	jobs       []*job
+	parentJobs []*job // the parent shell's jobs, which a subshell can list but not wait for
+	lastJobPID int    // $!, the PID of the last job
+	pipeStatus []int
+	startTime  sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
 }
 
 // New returns a shell that runs in env and looks up programs with find.
@@ -57,26 +57,26 @@ func (s *Shell) WithParams(name string, params []string) *Shell {
 }
 
 // Fork returns an independent copy of the shell with the same machine, directory, variables, functions and jobs.
-func (s *Shell) Twin() *Shell {
+func (s *Shell) Fork() *Shell {
 	twin := *s
 	twin.Environment = s.Clone()
 	twin.functions, twin.aliases = maps.Clone(s.functions), maps.Clone(s.aliases)
-	twin.jobs, twin.outer = slices.Clone(s.jobs), slices.Clone(s.outer)
+	twin.jobs, twin.parentJobs = slices.Clone(s.jobs), slices.Clone(s.parentJobs)
 	return &twin
 }
 
 // Run executes statements in process p and stores the exit status in Status.
 func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
-	if s.since == 0 {
-		s.since = p.Now()
+	if s.startTime == 0 {
+		s.startTime = p.Now()
 	}
 	r := &runner{Shell: s, proc: p, cause: p.Kernel().Cause()}
 	r.statements(list, io)
-	s.Exited = s.Exited || r.exiting && !r.stays
+	s.Exited = s.Exited || r.exiting && !r.keepShell
 }
 
 // RunExitTrap runs the shell's EXIT trap, if one is set.
-func (s *Shell) End(p *sim.Proc, io program.Streams) {
+func (s *Shell) RunExitTrap(p *sim.Proc, io program.Streams) {
 	if text := s.onExit; text != "" {
 		status := s.Status
 		s.onExit = ""
@@ -96,7 +96,7 @@ func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io
 	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins also exist as standalone programs
 		r.execute(args, io)
 	} else {
-		r.program(args, io)
+		r.runProgram(args, io)
 	}
 	s.Login = inner.Login
 	return env.Status
@@ -113,22 +113,22 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner := *r.Shell
 	inner.Environment = r.Clone()
 	inner.functions, inner.aliases = maps.Clone(r.functions), maps.Clone(r.aliases)
-	inner.outer = append(r.outer[:len(r.outer):len(r.outer)], r.jobs...)
+	inner.parentJobs = append(r.parentJobs[:len(r.parentJobs):len(r.parentJobs)], r.jobs...)
 	inner.jobs = nil
 	inner.onExit = ""
-	inner.Prompt = false
+	inner.Interactive = false
 	inner.traps = &traps{}
 	inner.process = nil
-	sub := &runner{Shell: &inner, proc: p, cause: r.cause, tested: r.tested}
+	sub := &runner{Shell: &inner, proc: p, cause: r.cause, conditionDepth: r.conditionDepth}
 	if len(r.locals) > 0 { // the subshell is still inside a function, but has its own copy of the variables
-		sub.locals = []map[string]saved{{}}
+		sub.locals = []map[string]savedVariable{{}}
 	}
 	return sub
 }
 
 // runToExit runs a statement as the entire body of a subshell, including the EXIT trap, and returns the exit status.
-func (r *runner) run(stmt *syntax.Stmt, io program.Streams) int {
+func (r *runner) runToExit(stmt *syntax.Stmt, io program.Streams) int {
 	r.statement(stmt, io)
-	r.End(r.proc, io)
+	r.RunExitTrap(r.proc, io)
 	return r.Status
 }

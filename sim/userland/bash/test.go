@@ -15,7 +15,7 @@ import (
 
 // test implements [[ ]] and returns its exit status.
 func (r *runner) test(expr syntax.TestExpr, io program.Streams) int {
-	holds, problem := r.holds(expr, io)
+	holds, problem := r.evalTestExpr(expr, io)
 	switch {
 	case problem != "":
 		r.fail(io, program.ExitUsage, "[[: %s", problem)
@@ -29,43 +29,43 @@ func (r *runner) test(expr syntax.TestExpr, io program.Streams) int {
 	return 0
 }
 
-func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, problem string) {
+func (r *runner) evalTestExpr(expr syntax.TestExpr, io program.Streams) (holds bool, problem string) {
 	switch x := expr.(type) {
 	case *syntax.Word:
-		text, _ := r.literal(x, io)
+		text, _ := r.expandLiteral(x, io)
 		return text != "", ""
 	case *syntax.ParenTest:
-		return r.holds(x.X, io)
+		return r.evalTestExpr(x.X, io)
 	case *syntax.UnaryTest:
 		if x.Op == syntax.TsNot {
-			holds, problem = r.holds(x.X, io)
+			holds, problem = r.evalTestExpr(x.X, io)
 			return !holds, problem
 		}
-		text, _ := r.literal(x.X.(*syntax.Word), io)
-		return r.unary(x.Op.String(), text)
+		text, _ := r.expandLiteral(x.X.(*syntax.Word), io)
+		return r.evalUnaryTest(x.Op.String(), text)
 	case *syntax.BinaryTest:
 		switch x.Op {
 		case syntax.AndTest, syntax.OrTest:
-			holds, problem = r.holds(x.X, io)
+			holds, problem = r.evalTestExpr(x.X, io)
 			if holds == (x.Op == syntax.OrTest) || problem != "" {
 				return holds, problem
 			}
-			return r.holds(x.Y, io)
+			return r.evalTestExpr(x.Y, io)
 		}
-		left, _ := r.literal(x.X.(*syntax.Word), io)
+		left, _ := r.expandLiteral(x.X.(*syntax.Word), io)
 		word := x.Y.(*syntax.Word)
 		switch x.Op {
 		case syntax.TsMatch, syntax.TsMatchShort:
-			return r.matches(word, left, io), ""
+			return r.matchesPattern(word, left, io), ""
 		case syntax.TsNoMatch:
-			return !r.matches(word, left, io), ""
+			return !r.matchesPattern(word, left, io), ""
 		}
-		right, _ := r.literal(word, io)
+		right, _ := r.expandLiteral(word, io)
 		if x.Op == syntax.TsReMatch {
-			return r.finds(left, right)
+			return r.matchRegexp(left, right)
 		}
-		if slices.Contains(numeric, x.Op.String()) { // in [[, numeric operands are arithmetic expressions
-			left, right = r.value(left, io), r.value(right, io)
+		if slices.Contains(numericOperators, x.Op.String()) { // in [[, numeric operands are arithmetic expressions
+			left, right = r.evalNumericOperand(left, io), r.evalNumericOperand(right, io)
 		}
 		return r.compare(left, x.Op.String(), right)
 	}
@@ -74,7 +74,7 @@ func (r *runner) holds(expr syntax.TestExpr, io program.Streams) (holds bool, pr
 
 // evalNumericOperand evaluates an operand of a numeric comparison as arithmetic. An invalid expression is returned
 // unchanged.
-func (r *runner) value(operand string, io program.Streams) string {
+func (r *runner) evalNumericOperand(operand string, io program.Streams) string {
 	expr, err := syntax.NewParser().Arithmetic(strings.NewReader(operand))
 	if err != nil || expr == nil {
 		if err == nil {
@@ -82,14 +82,14 @@ func (r *runner) value(operand string, io program.Streams) string {
 		}
 		return operand
 	}
-	if n, err := expand.Arithm(r.config(io), expr); err == nil {
+	if n, err := expand.Arithm(r.expandConfig(io), expr); err == nil {
 		return strconv.Itoa(n)
 	}
 	return operand
 }
 
 // matchRegexp implements =~ and stores the match in BASH_REMATCH.
-func (r *runner) finds(text, expr string) (bool, string) {
+func (r *runner) matchRegexp(text, expr string) (bool, string) {
 	re, err := regexp.Compile(expr)
 	if err != nil {
 		return false, err.Error()
@@ -100,7 +100,7 @@ func (r *runner) finds(text, expr string) (bool, string) {
 }
 
 // testBuiltin implements [ and test (see test(1)) and returns the exit status.
-func (r *runner) bracket(args []string, io program.Streams) int {
+func (r *runner) testBuiltin(args []string, io program.Streams) int {
 	name, rest := args[0], args[1:]
 	if name == "[" {
 		if len(rest) == 0 || rest[len(rest)-1] != "]" {
@@ -109,8 +109,8 @@ func (r *runner) bracket(args []string, io program.Streams) int {
 		}
 		rest = rest[:len(rest)-1]
 	}
-	holds, problem := r.question(rest)
-	if !r.afford(program.Steps, 0, io) {
+	holds, problem := r.evalTestArgs(rest)
+	if !r.charge(program.Steps, 0, io) {
 		return r.Status
 	}
 	if problem != "" {
@@ -125,15 +125,15 @@ func (r *runner) bracket(args []string, io program.Streams) int {
 
 // evalTestArgs evaluates the arguments of test according to their number, as POSIX specifies. -o has lower precedence
 // than -a.
-func (r *runner) question(args []string) (holds bool, problem string) {
+func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
 	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) { // A heuristic: the cost of scanning all arguments at each recursion level.
 		return false, ""
 	}
 	if len(args) > 3 || len(args) == 3 && args[0] != "!" && !isBinary(args[1]) {
 		for _, join := range []string{"-o", "-a"} {
 			if i := slices.Index(args, join); i > 0 && i < len(args)-1 {
-				left, wrong := r.question(args[:i])
-				right, alsoWrong := r.question(args[i+1:])
+				left, wrong := r.evalTestArgs(args[:i])
+				right, alsoWrong := r.evalTestArgs(args[i+1:])
 				if join == "-o" {
 					return left || right, wrong + alsoWrong
 				}
@@ -149,12 +149,12 @@ func (r *runner) question(args []string) (holds bool, problem string) {
 	case len(args) == 3 && isBinary(args[1]):
 		return r.compare(args[0], args[1], args[2])
 	case args[0] == "!":
-		holds, problem = r.question(args[1:])
+		holds, problem = r.evalTestArgs(args[1:])
 		return !holds, problem
 	case args[0] == "(" && args[len(args)-1] == ")":
-		return r.question(args[1 : len(args)-1])
+		return r.evalTestArgs(args[1 : len(args)-1])
 	case len(args) == 2:
-		return r.unary(args[0], args[1])
+		return r.evalUnaryTest(args[0], args[1])
 	case len(args) == 3:
 		return false, args[1] + ": binary operator expected"
 	}
@@ -162,14 +162,14 @@ func (r *runner) question(args []string) (holds bool, problem string) {
 }
 
 // numericOperators are the integer comparison operators of test.
-var numeric = []string{"-eq", "-ne", "-lt", "-le", "-gt", "-ge"}
+var numericOperators = []string{"-eq", "-ne", "-lt", "-le", "-gt", "-ge"}
 
 func isBinary(op string) bool {
-	return slices.Contains(numeric, op) || slices.Contains([]string{"=", "==", "!=", "<", ">", "-nt", "-ot"}, op)
+	return slices.Contains(numericOperators, op) || slices.Contains([]string{"=", "==", "!=", "<", ">", "-nt", "-ot"}, op)
 }
 
 // evalUnaryTest evaluates a unary test of a file, string or variable.
-func (r *runner) unary(op, operand string) (holds bool, problem string) {
+func (r *runner) evalUnaryTest(op, operand string) (holds bool, problem string) {
 	disk, path := r.Machine.Disk(), r.Path(operand)
 	switch op {
 	case "-z", "-n":
@@ -208,7 +208,7 @@ func (r *runner) compare(left, op, right string) (holds bool, problem string) {
 		older := r.Path(right)
 		return disk.Exists(newer) && (!disk.Exists(older) || disk.Modified(newer) > disk.Modified(older)), ""
 	}
-	if !slices.Contains(numeric, op) {
+	if !slices.Contains(numericOperators, op) {
 		return false, op + ": binary operator expected"
 	}
 	var numbers [2]int

@@ -13,25 +13,25 @@ import (
 )
 
 // attributes are the variable attributes set by declare, export, local and readonly.
-type attributes struct{ exported, readonly, table, local, unexport bool }
+type attributes struct{ exported, readonly, associative, local, unexport bool }
 
 // savedVariable is the previous state of a variable that is shadowed by a function's local or by a per-command
 // assignment.
-type saved struct {
-	value expand.Variable
-	there bool
+type savedVariable struct {
+	value   expand.Variable
+	existed bool
 }
 
-func (r *runner) save(in map[string]saved, name string) {
+func (r *runner) saveVariable(in map[string]savedVariable, name string) {
 	if _, done := in[name]; !done {
 		value, there := r.Vars[name]
-		in[name] = saved{value, there}
+		in[name] = savedVariable{value, there}
 	}
 }
 
-func (r *runner) restore(from map[string]saved) {
+func (r *runner) restoreVariables(from map[string]savedVariable) {
 	for name, was := range from { // any order: each variable is restored independently
-		if was.there {
+		if was.existed {
 			r.Vars[name] = was.value
 		} else {
 			delete(r.Vars, name)
@@ -56,7 +56,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 			shown++
 			continue
 		}
-		words, ok := r.fields(io, a.Value)
+		words, ok := r.expandFields(io, a.Value)
 		if !ok {
 			return
 		}
@@ -65,14 +65,14 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 				failed = !r.assign(&syntax.Assign{Name: &syntax.Lit{Value: name}, Naked: !assigns,
 					Value: &syntax.Word{Parts: []syntax.WordPart{&syntax.SglQuoted{Value: value}}}}, io, attr) || failed
 				shown++
-			} else if !attr.read(word) {
+			} else if !attr.parseOptions(word) {
 				r.fail(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", variant, word)
 				return
 			}
 		}
 	}
 	if shown == 0 {
-		r.list(attr, io)
+		r.listVariables(attr, io)
 	}
 	if failed {
 		r.Status = 1
@@ -82,7 +82,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 }
 
 // parseOptions applies an option word such as -x or -ra. It returns false if an option is unknown.
-func (a *attributes) read(word string) bool {
+func (a *attributes) parseOptions(word string) bool {
 	if len(word) < 2 || word[0] != '-' {
 		return false
 	}
@@ -95,7 +95,7 @@ func (a *attributes) read(word string) bool {
 		case 'r':
 			a.readonly = true
 		case 'A':
-			a.table = true
+			a.associative = true
 		case 'g':
 			a.local = false
 		case 'a', 'p', 'i': // ignored: arrays (-a) are inferred from the value, and integers (-i) are converted on use
@@ -107,7 +107,7 @@ func (a *attributes) read(word string) bool {
 }
 
 // listVariables prints variables like declare -p.
-func (r *runner) list(attr attributes, io program.Streams) {
+func (r *runner) listVariables(attr attributes, io program.Streams) {
 	for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 		v := r.Vars[name]
 		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly {
@@ -135,16 +135,16 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 	ok := true
 	switch {
 	case a.Array != nil:
-		v, ok = r.array(v, a, attr.table, io)
+		v, ok = r.assignArray(v, a, attr.associative, io)
 	case a.Naked:
-		if attr.table && !v.Set {
+		if attr.associative && !v.Set {
 			v.Kind, v.Map = expand.Associative, map[string]string{}
 		}
 	case a.Index != nil:
-		v, ok = r.element(v, a, io)
+		v, ok = r.assignElement(v, a, io)
 	default:
 		var value string
-		value, ok = r.literal(a.Value, io)
+		value, ok = r.expandLiteral(a.Value, io)
 		if a.Append {
 			value = v.String() + value
 		}
@@ -154,11 +154,11 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 		v.List = nil
 		v.Map = nil
 	}
-	if !ok || !r.afford(program.Steps, copied(v, a), io) {
+	if !ok || !r.charge(program.Steps, copyCost(v, a), io) {
 		return false
 	}
 	if attr.local {
-		r.save(r.locals[len(r.locals)-1], name)
+		r.saveVariable(r.locals[len(r.locals)-1], name)
 	}
 	v.Exported = (v.Exported || attr.exported) && !attr.unexport
 	v.ReadOnly = v.ReadOnly || attr.readonly
@@ -168,15 +168,15 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr attributes) b
 
 // copyCost returns the number of steps charged for copying a variable, which happens on every append or element
 // assignment. An estimate of the simulator's own copying time; not measured.
-func copied(v expand.Variable, a *syntax.Assign) int {
+func copyCost(v expand.Variable, a *syntax.Assign) int {
 	if !a.Append && a.Index == nil {
 		return 0
 	}
-	return len(v.Str)/bytesInStep + len(v.List)/200 + len(v.Map)/50
+	return len(v.Str)/bytesPerStep + len(v.List)/200 + len(v.Map)/50
 }
 
 // assignArray implements NAME=(...) and NAME+=(...).
-func (r *runner) array(v expand.Variable, a *syntax.Assign, table bool, io program.Streams) (expand.Variable, bool) {
+func (r *runner) assignArray(v expand.Variable, a *syntax.Assign, table bool, io program.Streams) (expand.Variable, bool) {
 	table = table || v.Kind == expand.Associative
 	next := expand.Variable{Set: true, Exported: v.Exported, Kind: expand.Indexed, List: []string{}}
 	if table {
@@ -192,25 +192,25 @@ func (r *runner) array(v expand.Variable, a *syntax.Assign, table bool, io progr
 	for _, item := range a.Array.Elems {
 		if item.Index != nil {
 			var ok bool
-			if next, ok = r.element(next, &syntax.Assign{Index: item.Index, Value: item.Value}, io); !ok {
+			if next, ok = r.assignElement(next, &syntax.Assign{Index: item.Index, Value: item.Value}, io); !ok {
 				return v, false
 			}
 			continue
 		}
-		words, ok := r.fields(io, item.Value)
+		words, ok := r.expandFields(io, item.Value)
 		if !ok {
 			return v, false
 		}
 		for _, word := range words {
-			next = put(next, after(next), word)
+			next = setElement(next, nextIndex(next), word)
 		}
 	}
 	return next, true
 }
 
 // assignElement implements NAME[INDEX]=VALUE.
-func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams) (expand.Variable, bool) {
-	value, ok := r.literal(a.Value, io)
+func (r *runner) assignElement(v expand.Variable, a *syntax.Assign, io program.Streams) (expand.Variable, bool) {
+	value, ok := r.expandLiteral(a.Value, io)
 	if !ok {
 		return v, false
 	}
@@ -220,7 +220,7 @@ func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams
 			r.fail(io, 1, "bad array subscript")
 			return v, false
 		}
-		key, ok := r.literal(word, io)
+		key, ok := r.expandLiteral(word, io)
 		v.Set, v.Map = true, maps.Clone(v.Map)
 		if v.Map == nil {
 			v.Map = map[string]string{}
@@ -231,9 +231,9 @@ func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams
 		v.Map[key] = value
 		return v, ok
 	}
-	index, err := expand.Arithm(r.config(io), a.Index)
+	index, err := expand.Arithm(r.expandConfig(io), a.Index)
 	if err == nil && index < 0 {
-		index += after(v)
+		index += nextIndex(v)
 	}
 	if err != nil || index < 0 {
 		r.fail(io, 1, "bad array subscript")
@@ -246,11 +246,11 @@ func (r *runner) element(v expand.Variable, a *syntax.Assign, io program.Streams
 	v.Kind = expand.Indexed
 	v.List = slices.Clone(v.List)
 	v.Indexes = slices.Clone(v.Indexes)
-	return put(v, index, value), true
+	return setElement(v, index, value), true
 }
 
 // nextIndex returns the index after an array's last element.
-func after(v expand.Variable) int {
+func nextIndex(v expand.Variable) int {
 	if len(v.Indexes) > 0 {
 		return v.Indexes[len(v.Indexes)-1] + 1
 	}
@@ -258,7 +258,7 @@ func after(v expand.Variable) int {
 }
 
 // setElement sets an element of an indexed array in place. The array's storage must not be shared.
-func put(v expand.Variable, index int, value string) expand.Variable {
+func setElement(v expand.Variable, index int, value string) expand.Variable {
 	if v.Indexes == nil && index > len(v.List) { // the array becomes sparse, so it needs explicit indexes
 		v.Indexes = make([]int, len(v.List))
 		for i := range v.Indexes {

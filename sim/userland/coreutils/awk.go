@@ -12,7 +12,7 @@ import (
 // pipes, print > and getline <), FILENAME, and FNR with several files.
 
 // awkUnsupportedPattern matches awk features that would reach outside the simulation.
-var awkOutside = regexp.MustCompile(`\b(FILENAME|system|srand\(\s*\))`)
+var awkUnsupportedPattern = regexp.MustCompile(`\b(FILENAME|system|srand\(\s*\))`)
 
 func awk(c *call) int {
 	o := newOptions(c)
@@ -26,7 +26,7 @@ func awk(c *call) int {
 	var text string
 	switch {
 	case *file != "":
-		if text, ok = c.Read(*file); !ok {
+		if text, ok = c.ReadFile(*file); !ok {
 			return exitTrouble
 		}
 	case len(args) == 0:
@@ -38,12 +38,12 @@ func awk(c *call) int {
 	if err != nil {
 		return c.Failf(exitTrouble, "awk: %v", err)
 	}
-	outside := awkOutside.FindString(text)
-	if outside == "" && len(args) > 1 && strings.Contains(text, "FNR") {
-		outside = "FNR with several files"
+	unsupported := awkUnsupportedPattern.FindString(text)
+	if unsupported == "" && len(args) > 1 && strings.Contains(text, "FNR") {
+		unsupported = "FNR with several files"
 	}
-	if outside != "" {
-		return c.Failf(exitTrouble, "awk: %s is not modelled by ksim", outside)
+	if unsupported != "" {
+		return c.Failf(exitTrouble, "awk: %s is not modelled by ksim", unsupported)
 	}
 	vars := []string{}
 	if *separator != "" {
@@ -54,17 +54,17 @@ func awk(c *call) int {
 		vars = append(vars, name, value)
 	}
 	var environment []string
-	for _, name := range c.Env.Names() {
+	for _, name := range c.Env.ExportedNames() {
 		environment = append(environment, name, c.Env.Lookup(name))
 	}
 	input := c.Stdin.Reader(c.Proc)
 	if len(args) > 0 {
-		text, found := c.Input(args)
+		text, found := c.ReadInputs(args)
 		ok, input = found, strings.NewReader(text)
 	}
 	machine, _ := interp.New(program) // cannot fail: New accepts every parsed program
-	asked := &awkPatience{patience{c, mostOfAwk}}
-	status, err := machine.ExecuteContext(asked, &interp.Config{Stdin: input, Output: c.Stdout,
+	limiter := &awkInstructionLimiter{instructionLimiter{c, maxAwkInstructions}}
+	status, err := machine.ExecuteContext(limiter, &interp.Config{Stdin: input, Output: c.Stdout,
 		Error: c.Stderr, Argv0: "awk", Vars: vars, Environ: environment,
 		NoExec: true, NoFileWrites: true, NoFileReads: true})
 	if err != nil {

@@ -21,11 +21,11 @@ func comm(c *call) int {
 	}
 	var files [2][]string
 	for i := range files {
-		text, ok := c.Input(names[i : i+1])
+		text, ok := c.ReadInputs(names[i : i+1])
 		if !ok {
 			return 1
 		}
-		files[i] = program.Lines(text)
+		files[i] = program.SplitLines(text)
 	}
 	show := func(column int, line string) {
 		if *hidden[column] {
@@ -63,7 +63,7 @@ func comm(c *call) int {
 }
 
 // runStrings implements the strings command (binutils 2.42).
-func readable(c *call) int {
+func runStrings(c *call) int {
 	o := newOptions(c)
 	least := o.IntP("bytes", "n", 4, "")
 	o.flag("a", "all")
@@ -73,12 +73,12 @@ func readable(c *call) int {
 	}
 	for _, name := range names {
 		switch content, _ := c.Env.Machine.Disk().Read(c.Env.Path(name)); content.(type) {
-		case nil, hardware.Bytes, *hardware.Rendered:
+		case nil, hardware.Bytes, *hardware.LazyText:
 		default:
 			return c.Failf(1, "strings: the bytes of %s are not modelled by ksim: it is a program or a database", name)
 		}
 	}
-	text, ok := c.Input(names)
+	text, ok := c.ReadInputs(names)
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r != '\t' && (r < ' ' || r > '~') }) {
 		if len(word) >= *least {
 			c.Printf("%s\n", word)

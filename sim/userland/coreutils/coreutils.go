@@ -42,8 +42,8 @@ func Programs() []*program.Program {
 			Help: "search for files", Run: find},
 		{Name: "grep", Usage: "grep [-i] [-v] [-c] [-q] [-E] [-F] [-o] [-w] [-n] [-r] [-A N] [-B N] PATTERN [FILE...]",
 			Help: "print lines that match", Run: grep},
-		{Name: "egrep", Usage: "egrep ...", Help: "the same as grep -E", Run: oldGrep},
-		{Name: "fgrep", Usage: "fgrep ...", Help: "the same as grep -F", Run: oldGrep},
+		{Name: "egrep", Usage: "egrep ...", Help: "the same as grep -E", Run: legacyGrep},
+		{Name: "fgrep", Usage: "fgrep ...", Help: "the same as grep -F", Run: legacyGrep},
 		{Name: "sed", Usage: "sed [-n] [-E] [-i[SUFFIX]] SCRIPT [FILE...]", Help: "edit text: s d p a i c q = y, addresses",
 			Run: sed},
 		{Name: "awk", Usage: "awk [-F C] [-v NAME=VALUE] PROGRAM [FILE...]", Help: "process the fields of each line",
@@ -54,7 +54,7 @@ func Programs() []*program.Program {
 		{Name: "sort", Usage: "sort [-n] [-r] [-u] [-h] [-k N] [-t C] [FILE...]", Help: "sort lines", Run: sortLines},
 		{Name: "uniq", Usage: "uniq [-c] [-d] [FILE]", Help: "remove repeated lines", Run: uniq},
 		{Name: "comm", Usage: "comm [-1] [-2] [-3] FILE FILE", Help: "compare two sorted files", Run: comm},
-		{Name: "strings", Usage: "strings [-n N] [FILE...]", Help: "the readable text in binary data", Run: readable},
+		{Name: "strings", Usage: "strings [-n N] [FILE...]", Help: "the readable text in binary data", Run: runStrings},
 		{Name: "uname", Usage: "uname [-a] [-s] [-n] [-r] [-m]", Help: "the kernel and the processor", Run: uname},
 		{Name: "cut", Usage: "cut -d C -f LIST [FILE...]", Help: "select fields of each line", Run: cut},
 		{Name: "tr", Usage: "tr [-d] [-s] SET [SET]", Help: "replace characters", Run: tr},
@@ -62,11 +62,11 @@ func Programs() []*program.Program {
 		{Name: "tee", Usage: "tee [-a] FILE...", Help: "write to files and to the output", Run: tee},
 		{Name: "diff", Usage: "diff [-u] [-q] [-r] [-N] [-w] [-i] FILE FILE", Help: "how files differ", Run: diff},
 		{Name: "paste", Usage: "paste [-s] [-d C] [FILE...]", Help: "join lines", Run: paste},
-		{Name: "column", Usage: "column -t [-s C] [FILE...]", Help: "align fields in columns", Run: reorder},
-		{Name: "nl", Usage: "nl [FILE...]", Help: "number lines", Run: reorder},
-		{Name: "tac", Usage: "tac [FILE...]", Help: "lines from the last to the first", Run: reorder},
-		{Name: "rev", Usage: "rev [FILE...]", Help: "reverse each line", Run: reorder},
-		{Name: "base64", Usage: "base64 [-d] [-w N] [FILE]", Help: "encode data as text", Run: encode},
+		{Name: "column", Usage: "column -t [-s C] [FILE...]", Help: "align fields in columns", Run: transformLines},
+		{Name: "nl", Usage: "nl [FILE...]", Help: "number lines", Run: transformLines},
+		{Name: "tac", Usage: "tac [FILE...]", Help: "lines from the last to the first", Run: transformLines},
+		{Name: "rev", Usage: "rev [FILE...]", Help: "reverse each line", Run: transformLines},
+		{Name: "base64", Usage: "base64 [-d] [-w N] [FILE]", Help: "encode data as text", Run: runBase64},
 		{Name: "sha256sum", Usage: "sha256sum [-c] [FILE...]", Help: "checksums", Run: checksum},
 		{Name: "md5sum", Usage: "md5sum [-c] [FILE...]", Help: "checksums", Run: checksum},
 		{Name: "seq", Usage: "seq [-w] [-s C] [FIRST [STEP]] LAST", Help: "count", Run: seq},
@@ -120,9 +120,9 @@ func printLines(c *call, list []string) {
 
 // posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
 // \? where an extended one omits the backslash.
-func regular(pattern string, extended bool) string {
+func posixToRE2(pattern string, extended bool) string {
 	if extended {
-		return words(pattern)
+		return convertWordBoundaries(pattern)
 	}
 	var b strings.Builder
 	inClass := false
@@ -161,10 +161,10 @@ func regular(pattern string, extended bool) string {
 			b.WriteByte(ch)
 		}
 	}
-	return words(b.String())
+	return convertWordBoundaries(b.String())
 }
 
 // convertWordBoundaries replaces \< and \> with \b, because RE2 does not distinguish the start and end of a word.
-func words(pattern string) string {
+func convertWordBoundaries(pattern string) string {
 	return strings.NewReplacer(`\\`, `\\`, `\<`, `\b`, `\>`, `\b`).Replace(pattern)
 }

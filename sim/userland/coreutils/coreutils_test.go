@@ -49,7 +49,7 @@ func TestSedEditsAsGNUSedDoes(t *testing.T) {
 	assert.Equal(t, "    - --data-dir=/var/lib/etcd-from-backup\n", runSed(&call{}, list, manifest, true))
 }
 
-func TestSedSaysWhatIsWrongWithAScript(t *testing.T) {
+func TestSedReportsScriptErrors(t *testing.T) {
 	for script, want := range map[string]string{ // any order: the test cases are independent
 		"s/a/b":    "char 5: unterminated `s' command",
 		"k":        "char 1: unknown command: `k'",
@@ -67,7 +67,7 @@ func TestSedSaysWhatIsWrongWithAScript(t *testing.T) {
 func run(stdin string, args ...string) (out string, status int) {
 	var stdout, stderr bytes.Buffer
 	c := &call{Args: args, Env: &program.Environment{Budget: &program.Budget{}}}
-	c.Stdin = program.Text(stdin)
+	c.Stdin = program.TextPipe(stdin)
 	c.Stdout = &stdout
 	c.Stderr = &stderr
 	for _, p := range Programs() {
@@ -78,7 +78,7 @@ func run(stdin string, args ...string) (out string, status int) {
 	return stdout.String() + stderr.String(), status
 }
 
-func TestTextCommandsDoWhatTheRealOnesDo(t *testing.T) {
+func TestTextCommandsMatchRealPrograms(t *testing.T) {
 	for _, test := range []struct {
 		args        []string
 		stdin, want string

@@ -27,11 +27,11 @@ func dd(c *call) int {
 		case "of":
 			to = value
 		case "bs", "ibs", "obs":
-			size, err = blocks(value)
+			size, err = parseSize(value)
 		case "count":
-			count, err = blocks(value)
+			count, err = parseSize(value)
 		case "skip":
-			skip, err = blocks(value)
+			skip, err = parseSize(value)
 		case "status":
 			quiet = value == "none"
 		case "conv", "oflag", "iflag": // only the sync options have an effect; the data is never converted
@@ -51,18 +51,18 @@ func dd(c *call) int {
 			if !c.Env.Machine.Disk().Exists(c.Env.Path(from)) && from != "/dev/null" {
 				return c.Failf(1, "dd: failed to open '%s': No such file or directory", from)
 			}
-			text, _ := c.Read(from)
-			input = program.Text(text)
+			text, _ := c.ReadFile(from)
+			input = program.TextPipe(text)
 		}
 	}
-	for n := int64(0); n < skip && input.Bytes(c.Proc, int(size)) != ""; n++ {
+	for n := int64(0); n < skip && input.ReadN(c.Proc, int(size)) != ""; n++ {
 	}
 	full := int64(0)
 	partial := 0
 	written := int64(0)
 	var kept strings.Builder
 	for ; count < 0 || full < count; full++ {
-		block := input.Bytes(c.Proc, int(size))
+		block := input.ReadN(c.Proc, int(size))
 		written += int64(len(block))
 		if to == "" {
 			c.Printf("%s", block)
@@ -86,13 +86,13 @@ func dd(c *call) int {
 	}
 	if !quiet {
 		c.Failf(0, "%d+%d records in\n%[1]d+%[2]d records out\n%d bytes%s copied, 0.0001 s, %d MB/s", full, partial, written,
-			inUnits(written), written/100)
+			formatByteUnits(written), written/100)
 	}
 	return status
 }
 
 // formatByteUnits returns the suffix that dd prints after a byte count, such as " (1.0 kB, 1.0 KiB)".
-func inUnits(n int64) string {
+func formatByteUnits(n int64) string {
 	shown := func(base int64, units []string) string {
 		tenths, unit := n*10, 0
 		for tenths >= 10*base && unit < len(units)-1 {
@@ -114,7 +114,7 @@ func inUnits(n int64) string {
 }
 
 // parseSize parses a number with an optional unit, such as 4k, 1M or 10MB.
-func blocks(text string) (int64, error) {
+func parseSize(text string) (int64, error) {
 	digits := strings.TrimRight(text, "cwbkKMGBiP")
 	n, err := strconv.ParseInt(digits, 10, 64)
 	unit, known := map[string]int64{"": 1, "c": 1, "w": 2, "b": 512, "kB": 1000, "k": 1 << 10, "K": 1 << 10,

@@ -13,17 +13,17 @@ import (
 // out: other formats, and GNU diff's choice among equally short edit scripts.
 
 // diffRun holds the options of one diff invocation.
-type comparison struct {
+type diffRun struct {
 	*call
 	unified, brief, recursive, newFile *bool
-	blanks, noCase                     *bool
+	ignoreSpace, ignoreCase            *bool
 }
 
 func diff(c *call) int {
 	o := newOptions(c)
-	d := comparison{call: c, unified: o.flag("u", "unified"), brief: o.flag("q", "brief"),
-		recursive: o.flag("r", "recursive"), newFile: o.flag("N", "new-file"), blanks: o.flag("w", "ignore-all-space"),
-		noCase: o.flag("i", "ignore-case")}
+	d := diffRun{call: c, unified: o.flag("u", "unified"), brief: o.flag("q", "brief"),
+		recursive: o.flag("r", "recursive"), newFile: o.flag("N", "new-file"), ignoreSpace: o.flag("w", "ignore-all-space"),
+		ignoreCase: o.flag("i", "ignore-case")}
 	o.String("color", "", "") // ignored: output is never colored
 	o.Lookup("color").NoOptDefVal = "auto"
 	names, ok := o.parse(exitTrouble)
@@ -39,17 +39,17 @@ func diff(c *call) int {
 	dirA, dirB := c.Env.IsDir(c.Env.Path(a)), c.Env.IsDir(c.Env.Path(b))
 	switch {
 	case dirA && dirB:
-		return d.directories(a, b)
+		return d.compareDirs(a, b)
 	case dirA:
 		a = path.Join(a, path.Base(b))
 	case dirB:
 		b = path.Join(b, path.Base(a))
 	}
-	return d.files(a, b, "")
+	return d.compareFiles(a, b, "")
 }
 
 // compareDirs compares the entries of two directories and returns the exit status.
-func (d *comparison) directories(a, b string) int {
+func (d *diffRun) compareDirs(a, b string) int {
 	disk := d.Env.Machine.Disk()
 	before, after := disk.Entries(d.Env.Path(a)), disk.Entries(d.Env.Path(b))
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before, after))))
@@ -65,7 +65,7 @@ func (d *comparison) directories(a, b string) int {
 			d.Printf("Only in %s: %s\n", a, name)
 			status = max(status, 1)
 		case isDir && *d.recursive:
-			status = max(status, d.directories(from, to))
+			status = max(status, d.compareDirs(from, to))
 		case isDir:
 			d.Printf("Common subdirectories: %s and %s\n", from, to)
 		default:
@@ -75,18 +75,18 @@ func (d *comparison) directories(a, b string) int {
 					options += " " + arg
 				}
 			}
-			status = max(status, d.files(from, to, fmt.Sprintf("diff%s %s %s\n", options, from, to)))
+			status = max(status, d.compareFiles(from, to, fmt.Sprintf("diff%s %s %s\n", options, from, to)))
 		}
 	}
 	return status
 }
 
 // readLines returns the lines of a file, including their newlines.
-func (d *comparison) text(name string) (lines []string, ok bool) {
+func (d *diffRun) readLines(name string) (lines []string, ok bool) {
 	if *d.newFile && !d.Env.Machine.Disk().Exists(d.Env.Path(name)) {
 		return nil, true
 	}
-	text, ok := d.Input([]string{name})
+	text, ok := d.ReadInputs([]string{name})
 	lines = strings.SplitAfter(text, "\n")
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
@@ -97,26 +97,26 @@ func (d *comparison) text(name string) (lines []string, ok bool) {
 }
 
 // compareFiles compares two files and returns the exit status. If they differ, head is printed before the differences.
-func (d *comparison) files(a, b, head string) int {
-	before, okA := d.text(a)
-	after, okB := d.text(b)
+func (d *diffRun) compareFiles(a, b, head string) int {
+	before, okA := d.readLines(a)
+	after, okB := d.readLines(b)
 	if !okA || !okB {
 		return exitTrouble
 	}
 	key := func(lines []string) []string {
 		keys := slices.Clone(lines)
 		for i, line := range keys {
-			if *d.blanks {
+			if *d.ignoreSpace {
 				line = strings.Join(strings.Fields(line), "")
 			}
-			if *d.noCase {
+			if *d.ignoreCase {
 				line = strings.ToLower(line)
 			}
 			keys[i] = line
 		}
 		return keys
 	}
-	keysA, keysB := distinct(key(before), key(after))
+	keysA, keysB := diffKeys(key(before), key(after))
 	m := difflib.NewMatcherWithJunk(keysA, keysB, false, nil)
 	if !slices.ContainsFunc(m.GetOpCodes(), func(op difflib.OpCode) bool { return op.Tag != 'e' }) {
 		return 0
@@ -128,21 +128,21 @@ func (d *comparison) files(a, b, head string) int {
 	d.Printf("%s", head)
 	if !*d.unified {
 		for _, op := range m.GetOpCodes() {
-			d.normal(op, before, after)
+			d.printNormal(op, before, after)
 		}
 		return 1
 	}
-	d.Printf("--- %s\t%s\n+++ %s\t%s\n", a, d.date(a), b, d.date(b))
+	d.Printf("--- %s\t%s\n+++ %s\t%s\n", a, d.modTime(a), b, d.modTime(b))
 	for _, group := range m.GetGroupedOpCodes(3) {
 		first, last := group[0], group[len(group)-1]
 		d.Printf("@@ -%s +%s @@\n", unifiedRange(first.I1, last.I2), unifiedRange(first.J1, last.J2))
 		for _, op := range group {
 			if op.Tag == 'e' {
-				d.lines(" ", before[op.I1:op.I2])
+				d.printMarked(" ", before[op.I1:op.I2])
 				continue
 			}
-			d.lines("-", before[op.I1:op.I2])
-			d.lines("+", after[op.J1:op.J2])
+			d.printMarked("-", before[op.I1:op.I2])
+			d.printMarked("+", after[op.J1:op.J2])
 		}
 	}
 	return 1
@@ -150,12 +150,12 @@ func (d *comparison) files(a, b, head string) int {
 
 // maxEqualPairs limits the number of pairs of equal lines that diff examines. An estimate of one second of work; not
 // measured.
-const mostPairs = 10_000_000
+const maxEqualPairs = 10_000_000
 
 // diffKeys returns comparison keys for the lines of two files. The lines of the common prefix and suffix get unique
 // keys, which makes them cheap to match. If the middle part has too many equal lines, all of it is treated as changed,
 // as with diff --speed-large-files.
-func distinct(a, b []string) ([]string, []string) {
+func diffKeys(a, b []string) ([]string, []string) {
 	from, most := 0, min(len(a), len(b))
 	for from < most && a[from] == b[from] {
 		from++
@@ -179,7 +179,7 @@ func distinct(a, b []string) ([]string, []string) {
 				named[i] = fmt.Sprint("begin ", i)
 			case i >= len(lines)-same:
 				named[i] = fmt.Sprint("end ", len(lines)-i)
-			case pairs > mostPairs:
+			case pairs > maxEqualPairs:
 				named[i] = fmt.Sprint(between, i)
 			default:
 				named[i] = "line " + named[i]
@@ -190,14 +190,14 @@ func distinct(a, b []string) ([]string, []string) {
 	return name(a, "before "), name(b, "after ")
 }
 
-func (d *comparison) lines(mark string, list []string) {
+func (d *diffRun) printMarked(mark string, list []string) {
 	for _, line := range list {
 		d.Printf("%s%s", mark, line)
 	}
 }
 
 // modTime returns a file's modification time as diff -u prints it.
-func (d *comparison) date(name string) string {
+func (d *diffRun) modTime(name string) string {
 	at := d.Env.Machine.Datacenter().Kernel().Wall(d.Env.Machine.Disk().Modified(d.Env.Path(name)))
 	return at.UTC().Format("2006-01-02 15:04:05.000000000 -0700")
 }
@@ -213,7 +213,7 @@ func unifiedRange(from, to int) string {
 }
 
 // printNormal prints one change in diff's default format.
-func (d *comparison) normal(op difflib.OpCode, before, after []string) {
+func (d *diffRun) printNormal(op difflib.OpCode, before, after []string) {
 	span := func(from, to int) string {
 		if to-from <= 1 {
 			return fmt.Sprint(max(from+1, to))
@@ -230,9 +230,9 @@ func (d *comparison) normal(op difflib.OpCode, before, after []string) {
 	default:
 		d.Printf("%sc%s\n", span(op.I1, op.I2), span(op.J1, op.J2))
 	}
-	d.lines("< ", before[op.I1:op.I2])
+	d.printMarked("< ", before[op.I1:op.I2])
 	if op.Tag == 'r' {
 		d.Printf("---\n")
 	}
-	d.lines("> ", after[op.J1:op.J2])
+	d.printMarked("> ", after[op.J1:op.J2])
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // withSubdirs returns the directories, each followed recursively by its subdirectories.
-func withBelow(c *call, dirs []string) (all []string) {
+func withSubdirs(c *call, dirs []string) (all []string) {
 	for _, dir := range dirs {
 		all = append(all, dir)
 		var below []string
@@ -15,15 +15,15 @@ func withBelow(c *call, dirs []string) (all []string) {
 				below = append(below, inner)
 			}
 		}
-		all = append(all, withBelow(c, below)...)
+		all = append(all, withSubdirs(c, below)...)
 	}
 	return all
 }
 
 // duRun holds the options of one du invocation.
-type usage struct {
+type duRun struct {
 	*call
-	every, sum, human bool
+	all, summarize, human bool
 }
 
 func du(c *call) int {
@@ -42,7 +42,7 @@ func du(c *call) int {
 	if len(names) == 0 {
 		names = []string{"."}
 	}
-	u, status := &usage{c, *every, *sum, *human}, 0
+	u, status := &duRun{c, *every, *sum, *human}, 0
 	for _, name := range names {
 		if full := c.Env.Path(name); !c.Env.Machine.Disk().Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "du: cannot access '%s': No such file or directory", name)
@@ -54,24 +54,24 @@ func du(c *call) int {
 }
 
 // blockSizeKiB is the file system's allocation unit.
-const block = 4
+const blockSizeKiB = 4
 
 // measure returns the disk usage of a file or directory in KiB, and prints the lines that the options call for.
-func (u *usage) measure(name string, top bool) (kib int64) {
+func (u *duRun) measure(name string, top bool) (kib int64) {
 	disk, full := u.Env.Machine.Disk(), u.Env.Path(name)
 	dir := u.Env.IsDir(full)
 	if dir {
-		kib = block
+		kib = blockSizeKiB
 		for _, entry := range disk.Entries(full) {
 			kib += u.measure(path.Join(name, entry), false)
 		}
 	} else {
-		kib = (disk.Size(full) + block<<10 - 1) / (block << 10) * block
+		kib = (disk.Size(full) + blockSizeKiB<<10 - 1) / (blockSizeKiB << 10) * blockSizeKiB
 	}
-	if top || !u.sum && (dir || u.every) {
+	if top || !u.summarize && (dir || u.all) {
 		text := strconv.FormatInt(kib, 10)
 		if u.human {
-			text = short(kib)
+			text = humanSize(kib)
 		}
 		u.Printf("%s\t%s\n", text, name)
 	}
@@ -79,7 +79,7 @@ func (u *usage) measure(name string, top bool) (kib int64) {
 }
 
 // humanSize formats a size like du -h, for example 4.0K or 62M.
-func short(kib int64) string {
+func humanSize(kib int64) string {
 	units := "KMGT"
 	tenths := kib * 10
 	for len(units) > 1 && tenths >= 10240 {

@@ -9,47 +9,47 @@ import (
 
 // Instruction limits for one invocation of awk or jq. A heuristic: about a thousand times what scripts need.
 const (
-	mostOfAwk = 15_000_000
-	mostOfJq  = 3_000_000
+	maxAwkInstructions = 15_000_000
+	maxJqInstructions  = 3_000_000
 )
 
 // instructionLimiter is a context.Context that terminates endless loops in awk and jq, whose interpreters poll it
 // regularly. Because it counts instructions rather than time, a session replays deterministically. It does not limit
 // memory.
-type patience struct {
-	call *call
-	left int // instructions left before termination
+type instructionLimiter struct {
+	call      *call
+	remaining int // instructions left before termination
 }
 
-func (*patience) Deadline() (at time.Time, ok bool) { return at, false }
-func (*patience) Value(any) any                     { return nil }
+func (*instructionLimiter) Deadline() (at time.Time, ok bool) { return at, false }
+func (*instructionLimiter) Value(any) any                     { return nil }
 
 // Done counts one instruction, because gojq calls it for each one (env.Next in gojq's execute.go).
-func (p *patience) Done() <-chan struct{} {
+func (p *instructionLimiter) Done() <-chan struct{} {
 	p.spend(1)
 	return nil
 }
 
-func (*patience) Err() error { return nil }
+func (*instructionLimiter) Err() error { return nil }
 
-func (p *patience) spend(n int) {
-	p.left -= n
-	if p.left < 0 {
+func (p *instructionLimiter) spend(n int) {
+	p.remaining -= n
+	if p.remaining < 0 {
 		p.call.Spend(program.Steps, math.MaxInt32) // exhaust the budget so that the shell terminates the program like any runaway loop
 	}
 }
 
 // awkInstructionLimiter counts instructions in Err, which goawk calls every 1000 instructions once Done is closed
 // (checkContextNow in goawk's newexecute.go).
-type awkPatience struct{ patience }
+type awkInstructionLimiter struct{ instructionLimiter }
 
-func (*awkPatience) Done() <-chan struct{} {
+func (*awkInstructionLimiter) Done() <-chan struct{} {
 	done := make(chan struct{})
 	close(done)
 	return done
 }
 
-func (p *awkPatience) Err() error {
+func (p *awkInstructionLimiter) Err() error {
 	p.spend(1000)
 	return nil
 }

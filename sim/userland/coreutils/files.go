@@ -44,7 +44,7 @@ func ls(c *call) int {
 	}
 	show := func(dir string, names []string) {
 		disk := c.Env.Machine.Disk()
-		at := func(name string) string { return within(c, dir, name) }
+		at := func(name string) string { return resolveIn(c, dir, name) }
 		if *byTime {
 			slices.SortStableFunc(names, func(a, b string) int {
 				return int(disk.Modified(at(b)) - disk.Modified(at(a)))
@@ -55,13 +55,13 @@ func ls(c *call) int {
 		}
 		for _, name := range names {
 			if *long {
-				name = details(c, at(name)) + " " + name
+				name = longListing(c, at(name)) + " " + name
 			}
 			c.Printf("%s\n", name)
 		}
 	}
 	if *recursive {
-		dirs = withBelow(c, dirs)
+		dirs = withSubdirs(c, dirs)
 	}
 	if len(files) > 0 {
 		slices.Sort(files)
@@ -92,7 +92,7 @@ func ls(c *call) int {
 }
 
 // resolveIn returns the full path of name, which is either absolute or relative to dir.
-func within(c *call, dir, name string) string {
+func resolveIn(c *call, dir, name string) string {
 	if path.IsAbs(name) || strings.HasPrefix(name, "~") {
 		return c.Env.Path(name)
 	}
@@ -100,7 +100,7 @@ func within(c *call, dir, name string) string {
 }
 
 // longListing returns the mode, link count, owner, size and date of a file as ls -l prints them.
-func details(c *call, full string) string {
+func longListing(c *call, full string) string {
 	disk := c.Env.Machine.Disk()
 	mode, size := "-rw-r--r-- 1", disk.Size(full)
 	switch {
@@ -116,7 +116,7 @@ func details(c *call, full string) string {
 
 // destinationPath returns the path at which cp or mv creates a file: inside to if that is a directory, otherwise to
 // itself.
-func target(c *call, from, to string) string {
+func destinationPath(c *call, from, to string) string {
 	full := c.Env.Path(to)
 	if c.Env.IsDir(full) {
 		return path.Join(full, path.Base(c.Env.Path(from)))
@@ -125,7 +125,7 @@ func target(c *call, from, to string) string {
 }
 
 // parseCopyArgs parses the arguments of cp and mv and validates the destination.
-func sources(c *call, o options) (from []string, to string, ok bool) {
+func parseCopyArgs(c *call, o options) (from []string, to string, ok bool) {
 	args, ok := o.parse(1)
 	switch {
 	case !ok:
@@ -165,23 +165,23 @@ func cp(c *call) int {
 	o.flag("P", "no-dereference")
 	keep, update := o.flag("n", "no-clobber"), o.flag("u", "update")
 	ask, verbose := o.flag("i", "interactive"), o.flag("v", "verbose")
-	from, to, ok := sources(c, o)
+	from, to, ok := parseCopyArgs(c, o)
 	if !ok {
 		return 1
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range from {
-		full, into := c.Env.Path(name), target(c, name, to)
+		full, into := c.Env.Path(name), destinationPath(c, name, to)
 		if *verbose && disk.Exists(full) {
 			c.Printf("'%s' -> '%s'\n", name, into)
 		}
 		content, err := disk.Read(full)
 		if err == nil && disk.Exists(into) && (*keep || *update && disk.Modified(into) >= disk.Modified(full)) ||
-			*ask && disk.Exists(into) && !overwrite(c, into) {
+			*ask && disk.Exists(into) && !confirmOverwrite(c, into) {
 			continue
 		}
 		switch {
-		case err == nil && c.Env.Busy(into):
+		case err == nil && c.Env.IsTextBusy(into):
 			status = c.Failf(1, "cp: cannot create regular file '%s': Text file busy", into)
 		case err == nil:
 			there := disk.Exists(into)
@@ -207,7 +207,7 @@ func cp(c *call) int {
 }
 
 // confirmOverwrite asks the user whether a file may be replaced.
-func overwrite(c *call, path string) bool {
+func confirmOverwrite(c *call, path string) bool {
 	answer := c.Confirm(c.Proc, c.Stderr, "cp: overwrite '"+path+"'? ")
 	return strings.HasPrefix(strings.ToLower(answer), "y")
 }
@@ -216,13 +216,13 @@ func mv(c *call) int {
 	o := newOptions(c)
 	o.flag("f", "force")
 	verbose := o.flag("v", "verbose")
-	from, to, ok := sources(c, o)
+	from, to, ok := parseCopyArgs(c, o)
 	if !ok {
 		return 1
 	}
 	status := 0
 	for _, name := range from {
-		full, into := c.Env.Path(name), target(c, name, to)
+		full, into := c.Env.Path(name), destinationPath(c, name, to)
 		if full == into {
 			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
 		} else if strings.HasPrefix(into, full+"/") {

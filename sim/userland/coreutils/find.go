@@ -9,27 +9,27 @@ import (
 )
 
 // findQuery holds the parsed arguments of find.
-type search struct {
-	roots    []string
-	name     string // the -name pattern; "" matches any name
-	fold     bool
-	kind     string // the -type argument: "f", "d", or "" for any type
-	maxDepth int
-	remove   bool
-	path     string
-	minDepth int
-	ages     []bound // the -mtime and -mmin tests, such as -mtime +7
-	sizes    []bound // the -size tests, with units in bytes
+type findQuery struct {
+	roots      []string
+	name       string // the -name pattern; "" matches any name
+	ignoreCase bool
+	kind       string // the -type argument: "f", "d", or "" for any type
+	maxDepth   int
+	remove     bool
+	path       string
+	minDepth   int
+	ages       []numericTest // the -mtime and -mmin tests, such as -mtime +7
+	sizes      []numericTest // the -size tests, with units in bytes
 }
 
 // numericTest is a numeric argument of find: +N (more than), -N (less than) or N (exactly) of a unit.
-type bound struct {
+type numericTest struct {
 	sign byte // '+', '-', or 0 for an exact match
 	n    int64
 	unit int64
 }
 
-func parseBound(text string, unit int64) (c bound, ok bool) {
+func parseNumericTest(text string, unit int64) (c numericTest, ok bool) {
 	if text != "" && (text[0] == '+' || text[0] == '-') {
 		c.sign, text = text[0], text[1:]
 	}
@@ -38,7 +38,7 @@ func parseBound(text string, unit int64) (c bound, ok bool) {
 	return c, err == nil
 }
 
-func (c bound) holds(value int64) bool {
+func (c numericTest) matches(value int64) bool {
 	switch c.sign {
 	case '+':
 		return value > c.n
@@ -49,7 +49,7 @@ func (c bound) holds(value int64) bool {
 }
 
 func find(c *call) int {
-	s := search{maxDepth: 1 << 30}
+	s := findQuery{maxDepth: 1 << 30}
 	args := c.Args[1:]
 	for len(args) > 0 && !strings.HasPrefix(args[0], "-") {
 		s.roots, args = append(s.roots, args[0]), args[1:]
@@ -67,7 +67,7 @@ func find(c *call) int {
 				return c.Failf(1, "find: missing argument to `%s'", test)
 			}
 			args = args[1:]
-			if !s.set(test, args[0]) {
+			if !s.addTest(test, args[0]) {
 				return c.Failf(1, "find: invalid argument `%s' to `%s'", args[0], test)
 			}
 		default:
@@ -85,7 +85,7 @@ func find(c *call) int {
 	return status
 }
 
-func (s *search) set(test, value string) bool {
+func (s *findQuery) addTest(test, value string) bool {
 	switch test {
 	case "-type":
 		s.kind = value
@@ -99,7 +99,7 @@ func (s *search) set(test, value string) bool {
 		}
 		return err == nil && n >= 0
 	case "-mtime", "-mmin":
-		c, ok := parseBound(value, int64(map[string]time.Duration{"-mtime": 24 * time.Hour, "-mmin": time.Minute}[test]))
+		c, ok := parseNumericTest(value, int64(map[string]time.Duration{"-mtime": 24 * time.Hour, "-mmin": time.Minute}[test]))
 		s.ages = append(s.ages, c)
 		return ok
 	case "-size":
@@ -108,7 +108,7 @@ func (s *search) set(test, value string) bool {
 			unit = map[byte]int64{'c': 1, 'w': 2, 'b': 512, 'k': 1 << 10, 'M': 1 << 20, 'G': 1 << 30}[value[i]]
 			value = value[:i]
 		}
-		c, ok := parseBound(value, unit)
+		c, ok := parseNumericTest(value, unit)
 		s.sizes = append(s.sizes, c)
 		return ok
 	case "-path":
@@ -116,12 +116,12 @@ func (s *search) set(test, value string) bool {
 		_, err := path.Match(value, "")
 		return err == nil
 	}
-	s.name, s.fold = value, test == "-iname"
+	s.name, s.ignoreCase = value, test == "-iname"
 	_, err := path.Match(value, "")
 	return err == nil
 }
 
-func (s *search) walk(c *call, name string, depth int) {
+func (s *findQuery) walk(c *call, name string, depth int) {
 	disk, full := c.Env.Machine.Disk(), c.Env.Path(name)
 	isDir := c.Env.IsDir(full)
 	if !s.remove && depth >= s.minDepth {
@@ -138,10 +138,10 @@ func (s *search) walk(c *call, name string, depth int) {
 }
 
 // matchesAgeAndSize reports whether a file passes the age and size tests. Like find, it rounds ages down and sizes up.
-func (s *search) measures(c *call, full string, isDir bool) bool {
+func (s *findQuery) matchesAgeAndSize(c *call, full string, isDir bool) bool {
 	disk := c.Env.Machine.Disk()
 	for _, age := range s.ages {
-		if !age.holds(int64(c.Proc.Now().Sub(disk.Modified(full))) / age.unit) {
+		if !age.matches(int64(c.Proc.Now().Sub(disk.Modified(full))) / age.unit) {
 			return false
 		}
 	}
@@ -150,22 +150,22 @@ func (s *search) measures(c *call, full string, isDir bool) bool {
 		if isDir {
 			bytes = 4096
 		}
-		if !size.holds((bytes + size.unit - 1) / size.unit) {
+		if !size.matches((bytes + size.unit - 1) / size.unit) {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *search) visit(c *call, name string, isDir bool) {
+func (s *findQuery) visit(c *call, name string, isDir bool) {
 	pattern, base := s.name, path.Base(name)
-	if s.fold {
+	if s.ignoreCase {
 		pattern, base = strings.ToLower(pattern), strings.ToLower(base)
 	}
 	if matches, _ := path.Match(pattern, base); s.name != "" && !matches {
 		return
 	}
-	if s.kind == "f" && isDir || s.kind == "d" && !isDir || !s.measures(c, c.Env.Path(name), isDir) {
+	if s.kind == "f" && isDir || s.kind == "d" && !isDir || !s.matchesAgeAndSize(c, c.Env.Path(name), isDir) {
 		return
 	}
 	if s.path != "" {

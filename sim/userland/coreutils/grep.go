@@ -10,24 +10,24 @@ import (
 )
 
 // grepRun holds the options and state of one grep invocation.
-type grepping struct {
+type grepRun struct {
 	*call
-	re                                  *regexp.Regexp
-	invert, count, quiet, only, numbers bool
-	names, without, silent              bool
-	after, before, most                 int
-	found                               bool
+	re                                              *regexp.Regexp
+	invert, count, quiet, onlyMatching, lineNumbers bool
+	filesWithMatches, filesWithoutMatch, silent     bool
+	afterContext, beforeContext, maxCount           int
+	found                                           bool
 }
 
 // legacyGrep implements egrep and fgrep, which are wrappers around grep. Like the Debian and Ubuntu versions, they omit
 // the obsolescence warning that GNU added in grep 3.8.
-func oldGrep(c *call) int {
+func legacyGrep(c *call) int {
 	c.Args = slices.Concat([]string{"grep", "-" + strings.ToUpper(c.Args[0][:1])}, c.Args[1:])
 	return grep(c)
 }
 
 func grep(c *call) int {
-	g, o := &grepping{call: c}, newOptions(c)
+	g, o := &grepRun{call: c}, newOptions(c)
 	ignore := o.flag("i", "ignore-case")
 	fixed := o.flag("F", "fixed-strings")
 	extended := o.flag("E", "extended-regexp")
@@ -40,16 +40,16 @@ func grep(c *call) int {
 		at           *bool
 		letter, name string
 	}{{&g.invert, "v", "invert-match"}, {&g.count, "c", "count"}, {&g.quiet, "q", "quiet"},
-		{&g.only, "o", "only-matching"}, {&g.numbers, "n", "line-number"}, {&g.names, "l", "files-with-matches"},
-		{&g.without, "L", "files-without-match"}, {&g.silent, "s", "no-messages"}} {
+		{&g.onlyMatching, "o", "only-matching"}, {&g.lineNumbers, "n", "line-number"}, {&g.filesWithMatches, "l", "files-with-matches"},
+		{&g.filesWithoutMatch, "L", "files-without-match"}, {&g.silent, "s", "no-messages"}} {
 		o.BoolVarP(f.at, f.name, f.letter, false, "")
 	}
 	o.Bool("line-buffered", false, "")
 	o.String("color", "", "") // ignored: output is never colored
 	o.Lookup("color").NoOptDefVal = "auto"
-	o.IntVarP(&g.after, "after-context", "A", 0, "")
-	o.IntVarP(&g.before, "before-context", "B", 0, "")
-	o.IntVarP(&g.most, "max-count", "m", 0, "")
+	o.IntVarP(&g.afterContext, "after-context", "A", 0, "")
+	o.IntVarP(&g.beforeContext, "before-context", "B", 0, "")
+	o.IntVarP(&g.maxCount, "max-count", "m", 0, "")
 	around, patterns := o.IntP("context", "C", 0, ""), o.StringArrayP("regexp", "e", nil, "")
 	files := o.StringArrayP("file", "f", nil, "")
 	args, ok := o.parse(exitTrouble)
@@ -57,11 +57,11 @@ func grep(c *call) int {
 		return exitTrouble
 	}
 	if len(*files) > 0 {
-		text, ok := c.Input(*files)
+		text, ok := c.ReadInputs(*files)
 		if !ok {
 			return exitTrouble
 		}
-		*patterns = append(*patterns, program.Lines(text)...)
+		*patterns = append(*patterns, program.SplitLines(text)...)
 	} else if len(*patterns) == 0 {
 		if len(args) == 0 {
 			return c.Failf(exitTrouble, "Usage: grep [OPTION]... PATTERNS [FILE]...\n"+
@@ -83,9 +83,9 @@ func grep(c *call) int {
 	if g.re, err = regexp.Compile(pattern); err != nil {
 		return c.Failf(exitTrouble, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
-	g.after, g.before = max(g.after, *around), max(g.before, *around)
+	g.afterContext, g.beforeContext = max(g.afterContext, *around), max(g.beforeContext, *around)
 	if *recursive {
-		args = g.below(args)
+		args = g.expandDirs(args)
 	}
 	return g.run(args, (len(args) > 1 || *recursive || *withNames) && !*noNames)
 }
@@ -99,14 +99,14 @@ func anyOf(patterns []string, fixed, extended bool) string {
 	for i, one := range list {
 		list[i] = regexp.QuoteMeta(one)
 		if !fixed {
-			list[i] = regular(one, extended)
+			list[i] = posixToRE2(one, extended)
 		}
 	}
 	return "(?:" + strings.Join(list, "|") + ")"
 }
 
 // expandDirs replaces each directory in names with the files below it, for grep -r.
-func (g *grepping) below(names []string) []string {
+func (g *grepRun) expandDirs(names []string) []string {
 	if len(names) == 0 {
 		names = []string{"."}
 	}
@@ -124,7 +124,7 @@ func (g *grepping) below(names []string) []string {
 	return all
 }
 
-func (g *grepping) run(files []string, named bool) int {
+func (g *grepRun) run(files []string, named bool) int {
 	status := 0
 	if len(files) == 0 {
 		files = []string{"-"}
@@ -136,16 +136,16 @@ func (g *grepping) run(files []string, named bool) int {
 				status = exitTrouble
 				continue
 			}
-			text, ok := g.Read(name)
+			text, ok := g.ReadFile(name)
 			if !ok {
 				status = exitTrouble
 				continue
 			}
-			from = program.Text(text)
-		} else if name = "(standard input)"; !named && !g.names {
+			from = program.TextPipe(text)
+		} else if name = "(standard input)"; !named && !g.filesWithMatches {
 			name = ""
 		}
-		g.file(name, named, from)
+		g.searchFile(name, named, from)
 		if g.found && g.quiet {
 			return 0
 		}
@@ -157,7 +157,7 @@ func (g *grepping) run(files []string, named bool) int {
 }
 
 // searchFile prints the matches in one file, processing lines as they arrive.
-func (g *grepping) file(name string, named bool, from *program.Pipe) {
+func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 	matches := 0
 	n := 0
 	shown := 0
@@ -168,45 +168,45 @@ func (g *grepping) file(name string, named bool, from *program.Pipe) {
 		if named {
 			prefix = name + mark
 		}
-		if g.numbers {
+		if g.lineNumbers {
 			prefix += strconv.Itoa(n) + mark
 		}
 		g.Printf("%s%s\n", prefix, line)
 	}
-	for g.most == 0 || matches < g.most || after > 0 {
-		line := from.Line(g.Proc)
+	for g.maxCount == 0 || matches < g.maxCount || after > 0 {
+		line := from.ReadLine(g.Proc)
 		if line == "" {
 			break
 		}
 		n++
 		line = strings.TrimSuffix(line, "\n")
-		if g.re.MatchString(line) == g.invert || g.most > 0 && matches == g.most {
+		if g.re.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
 			if after > 0 {
 				after--
 				show(n, line, "-")
 				shown = n
-			} else if before = append(before, line); len(before) > g.before {
+			} else if before = append(before, line); len(before) > g.beforeContext {
 				before = slices.Delete(before, 0, 1)
 			}
 			continue
 		}
 		matches++
 		switch {
-		case g.quiet || g.names || g.without:
-			g.found = g.found || !g.without
-			if g.names {
+		case g.quiet || g.filesWithMatches || g.filesWithoutMatch:
+			g.found = g.found || !g.filesWithoutMatch
+			if g.filesWithMatches {
 				g.Printf("%s\n", name)
 			}
 			return
 		case g.count:
 			continue
-		case g.only:
+		case g.onlyMatching:
 			for _, found := range g.re.FindAllString(line, -1) {
 				show(n, found, ":")
 			}
 			continue
 		}
-		if first := n - len(before); shown > 0 && first > shown+1 && g.before+g.after > 0 {
+		if first := n - len(before); shown > 0 && first > shown+1 && g.beforeContext+g.afterContext > 0 {
 			g.Printf("--\n")
 		}
 		for i, earlier := range before {
@@ -215,10 +215,10 @@ func (g *grepping) file(name string, named bool, from *program.Pipe) {
 		show(n, line, ":")
 		before = nil
 		shown = n
-		after = g.after
+		after = g.afterContext
 	}
-	g.found = g.found || matches > 0 || g.without
-	if g.without {
+	g.found = g.found || matches > 0 || g.filesWithoutMatch
+	if g.filesWithoutMatch {
 		g.Printf("%s\n", name)
 	} else if g.count {
 		prefix := ""

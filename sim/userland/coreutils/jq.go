@@ -15,91 +15,91 @@ import (
 
 // Exit statuses of jq (jq(1), EXIT STATUS).
 const (
-	jqInput   = 2
-	jqCompile = 3
-	jqNothing = 4
-	jqError   = 5
+	jqExitUsage    = 2
+	jqExitCompile  = 3
+	jqExitNoOutput = 4
+	jqExitError    = 5
 )
 
 // jqTimePrelude is prepended to every jq program so that time functions use the machine's clock and time zone.
-const jqClock = "def now: $__now; def localtime: gmtime; def strflocaltime($f): strftime($f); "
+const jqTimePrelude = "def now: $__now; def localtime: gmtime; def strflocaltime($f): strftime($f); "
 
 // jqRun holds the options and state of one jq invocation.
-type filter struct {
+type jqRun struct {
 	*call
-	raw, join, compact, tab, slurp, rawInput, none, byExit *bool
-	indent                                                 *int
-	code                                                   *gojq.Code
-	values                                                 []any
-	status                                                 int
-	last                                                   any // the most recent output value, which determines the status for -e
-	some                                                   bool
+	raw, join, compact, tab, slurp, rawInput, nullInput, exitStatus *bool
+	indent                                                          *int
+	code                                                            *gojq.Code
+	values                                                          []any
+	status                                                          int
+	lastResult                                                      any // the most recent output value, which determines the status for -e
+	hasResult                                                       bool
 }
 
 func jq(c *call) int {
-	f, o := &filter{call: c}, newOptions(c)
+	f, o := &jqRun{call: c}, newOptions(c)
 	f.raw = o.flag("r", "raw-output")
 	f.join = o.flag("j", "join-output")
 	f.compact = o.flag("c", "compact-output")
 	f.slurp = o.flag("s", "slurp")
 	f.rawInput = o.flag("R", "raw-input")
-	f.none = o.flag("n", "null-input")
-	f.byExit = o.flag("e", "exit-status")
+	f.nullInput = o.flag("n", "null-input")
+	f.exitStatus = o.flag("e", "exit-status")
 	f.tab = o.Bool("tab", false, "")
 	f.indent = o.Int("indent", 2, "")
 	o.flag("S", "sort-keys")
 	o.flag("M", "monochrome-output")
 	o.Bool("unbuffered", false, "")
-	names, args, ok := f.variables()
+	names, args, ok := f.extractVariables()
 	if !ok {
-		return jqInput
+		return jqExitUsage
 	}
 	c.Args = append([]string{"jq"}, args...)
-	if args, ok = o.parse(jqInput); !ok {
-		return jqInput
+	if args, ok = o.parse(jqExitUsage); !ok {
+		return jqExitUsage
 	}
 	if *f.indent < -1 || *f.indent > 7 {
-		return c.Failf(jqInput, "jq: --indent takes a number between -1 and 7")
+		return c.Failf(jqExitUsage, "jq: --indent takes a number between -1 and 7")
 	}
 	*f.tab = *f.tab || *f.indent == -1 // --indent -1 selects tabs (JV_PRINT_INDENT_FLAGS in jq's jv.h)
 	if len(args) == 0 {
-		return c.Failf(jqInput, "Usage:\tjq [OPTIONS] FILTER [FILES...]")
+		return c.Failf(jqExitUsage, "Usage:\tjq [OPTIONS] FILTER [FILES...]")
 	}
-	query, err := gojq.Parse(jqClock + args[0])
+	query, err := gojq.Parse(jqTimePrelude + args[0])
 	if err == nil {
 		f.code, err = gojq.Compile(query, gojq.WithVariables(names), gojq.WithEnvironLoader(func() []string {
 			var list []string
-			for _, name := range c.Env.Names() {
+			for _, name := range c.Env.ExportedNames() {
 				list = append(list, name+"="+c.Env.Lookup(name))
 			}
 			return list
 		}))
 	}
 	if err != nil {
-		return c.Failf(jqCompile, "jq: error: %v\njq: 1 compile error", err)
+		return c.Failf(jqExitCompile, "jq: error: %v\njq: 1 compile error", err)
 	}
 	input := c.Stdin.Reader(c.Proc)
 	if len(args) > 1 {
-		text, found := c.Input(args[1:])
+		text, found := c.ReadInputs(args[1:])
 		if !found {
-			return jqInput
+			return jqExitUsage
 		}
 		input = strings.NewReader(text)
 	}
 	f.run(input)
 	switch {
-	case f.status != 0 || !*f.byExit:
+	case f.status != 0 || !*f.exitStatus:
 		return f.status
-	case !f.some:
-		return jqNothing
-	case f.last == nil || f.last == false:
+	case !f.hasResult:
+		return jqExitNoOutput
+	case f.lastResult == nil || f.lastResult == false:
 		return 1
 	}
 	return 0
 }
 
 // extractVariables removes --arg NAME VALUE and --argjson NAME VALUE from the arguments and records the variables.
-func (f *filter) variables() (names, rest []string, ok bool) {
+func (f *jqRun) extractVariables() (names, rest []string, ok bool) {
 	now := f.Env.Machine.Clock().Now()
 	names, f.values = []string{"$__now"}, []any{int(now.Unix())}
 	args := f.Args[1:]
@@ -109,13 +109,13 @@ func (f *filter) variables() (names, rest []string, ok bool) {
 			continue
 		}
 		if i+2 >= len(args) {
-			f.Failf(jqInput, "jq: %s takes two parameters (e.g. %s name value)", args[i], args[i])
+			f.Failf(jqExitUsage, "jq: %s takes two parameters (e.g. %s name value)", args[i], args[i])
 			return nil, nil, false
 		}
 		var value any = args[i+2]
 		if args[i] == "--argjson" {
 			if err := json.Unmarshal([]byte(args[i+2]), &value); err != nil {
-				f.Failf(jqInput, "jq: Invalid JSON text passed to --argjson")
+				f.Failf(jqExitUsage, "jq: Invalid JSON text passed to --argjson")
 				return nil, nil, false
 			}
 		}
@@ -126,8 +126,8 @@ func (f *filter) variables() (names, rest []string, ok bool) {
 }
 
 // run applies the filter to each input value as it arrives.
-func (f *filter) run(input io.Reader) {
-	if *f.none {
+func (f *jqRun) run(input io.Reader) {
+	if *f.nullInput {
 		f.apply(nil)
 		return
 	}
@@ -156,7 +156,7 @@ func (f *filter) run(input io.Reader) {
 			}
 			return
 		case err != nil:
-			f.status = f.Failf(jqInput, "jq: parse error: %v", err)
+			f.status = f.Failf(jqExitUsage, "jq: parse error: %v", err)
 			return
 		case *f.slurp:
 			all = append(all, value)
@@ -167,8 +167,8 @@ func (f *filter) run(input io.Reader) {
 }
 
 // apply runs the filter on one value and prints the results.
-func (f *filter) apply(value any) {
-	results := f.code.RunWithContext(&patience{f.call, mostOfJq}, value, f.values...)
+func (f *jqRun) apply(value any) {
+	results := f.code.RunWithContext(&instructionLimiter{f.call, maxJqInstructions}, value, f.values...)
 	for {
 		result, more := results.Next()
 		if !more {
@@ -180,15 +180,15 @@ func (f *filter) apply(value any) {
 				f.status = halt.ExitCode()
 				return
 			}
-			f.status = f.Failf(jqError, "jq: error (at <stdin>:0): %v", err)
+			f.status = f.Failf(jqExitError, "jq: error (at <stdin>:0): %v", err)
 			return
 		}
-		f.last, f.some = result, true
+		f.lastResult, f.hasResult = result, true
 		f.write(result)
 	}
 }
 
-func (f *filter) write(result any) {
+func (f *jqRun) write(result any) {
 	end := "\n"
 	if *f.join {
 		end = ""
@@ -208,7 +208,7 @@ func (f *filter) write(result any) {
 		text = b.Bytes()
 	}
 	if err != nil {
-		f.status = f.Failf(jqError, "jq: error: %v", err)
+		f.status = f.Failf(jqExitError, "jq: error: %v", err)
 		return
 	}
 	f.Printf("%s%s", text, end)

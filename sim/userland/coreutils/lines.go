@@ -86,9 +86,9 @@ func seq(c *call) int {
 func yes(c *call) int {
 	text := "y"
 	if len(c.Args) > 1 {
-		text = program.Words(c.Args[1:])
+		text = program.JoinArgs(c.Args[1:])
 	}
-	if !c.Piped() && c.Env.Budget.Spins { // in a container, yes is commonly used to generate CPU load
+	if !c.Piped() && c.Env.Budget.SpinWhenExceeded { // in a container, yes is commonly used to generate CPU load
 		c.Env.Budget.Spin(c.Proc)
 	}
 	if !c.Piped() {
@@ -165,7 +165,7 @@ func oneIf(condition bool) int {
 	return 0
 }
 
-func encode(c *call) int {
+func runBase64(c *call) int {
 	o := newOptions(c)
 	decode, wrap := o.flag("d", "decode"), o.IntP("wrap", "w", 76, "")
 	files, ok := o.parse(1)
@@ -175,7 +175,7 @@ func encode(c *call) int {
 	if *wrap < 0 {
 		return c.Failf(1, "base64: invalid wrap size: '%d'", *wrap)
 	}
-	text, ok := c.Input(files)
+	text, ok := c.ReadInputs(files)
 	if !ok {
 		return 1
 	}
@@ -215,11 +215,11 @@ func checksum(c *call) int {
 		return hex.EncodeToString(h.Sum(nil))
 	}
 	if *check {
-		list, ok := c.Input(files)
+		list, ok := c.ReadInputs(files)
 		failed := 0
-		for _, line := range program.Lines(list) {
+		for _, line := range program.SplitLines(list) {
 			want, name, _ := strings.Cut(line, "  ")
-			text, found := c.Read(name)
+			text, found := c.ReadFile(name)
 			if result := "OK"; found && sum(text) == want {
 				c.Printf("%s: %s\n", name, result)
 			} else {
@@ -240,7 +240,7 @@ func checksum(c *call) int {
 	}
 	status := 0
 	for _, name := range files {
-		text, found := c.Input([]string{name})
+		text, found := c.ReadInputs([]string{name})
 		if !found {
 			status = 1
 			continue
@@ -251,7 +251,7 @@ func checksum(c *call) int {
 }
 
 // transformLines implements tac, rev, nl and column -t.
-func reorder(c *call) int {
+func transformLines(c *call) int {
 	o := newOptions(c)
 	table, separator := new(bool), new(string)
 	if c.Args[0] == "column" {
@@ -261,8 +261,8 @@ func reorder(c *call) int {
 	if !ok {
 		return 1
 	}
-	text, ok := c.Input(files)
-	lines := program.Lines(text)
+	text, ok := c.ReadInputs(files)
+	lines := program.SplitLines(text)
 	switch c.Args[0] {
 	case "tac":
 		slices.Reverse(lines)
@@ -286,7 +286,7 @@ func reorder(c *call) int {
 		if !*table {
 			return c.Failf(1, "column: only column -t is modelled by ksim")
 		}
-		lines = columns(lines, *separator)
+		lines = alignColumns(lines, *separator)
 	}
 	printLines(c, lines)
 	if !ok {
@@ -296,7 +296,7 @@ func reorder(c *call) int {
 }
 
 // alignColumns aligns the fields of the lines in columns separated by two spaces.
-func columns(lines []string, separator string) []string {
+func alignColumns(lines []string, separator string) []string {
 	var rows [][]string
 	var widths []int
 	for _, line := range lines {
@@ -339,11 +339,11 @@ func paste(c *call) int {
 	var all [][]string
 	longest := 0
 	for _, name := range files {
-		text, found := c.Input([]string{name})
+		text, found := c.ReadInputs([]string{name})
 		if !found {
 			return 1
 		}
-		lines := program.Lines(text)
+		lines := program.SplitLines(text)
 		if *serial {
 			c.Printf("%s\n", strings.Join(lines, *delimiter))
 		}

@@ -15,16 +15,16 @@ func chmod(c *call) int {
 		return c.Failf(1, "%s: missing operand", c.Args[0])
 	}
 	status, disk := 0, c.Env.Machine.Disk()
-	runs, says := executable(args[0])
-	if c.Args[0] == "chmod" && !says && strings.Trim(args[0], "ugoarwXst+-=,") != "" {
+	isExecutable, specified := parseExecuteBit(args[0])
+	if c.Args[0] == "chmod" && !specified && strings.Trim(args[0], "ugoarwXst+-=,") != "" {
 		return c.Failf(1, "chmod: invalid mode: '%s'\nTry 'chmod --help' for more information.", args[0])
 	}
 	for _, name := range args[1:] {
 		full := c.Env.Path(name)
 		if !disk.Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "%s: cannot access '%s': No such file or directory", c.Args[0], name)
-		} else if c.Args[0] == "chmod" && says {
-			disk.SetExecutable(full, runs)
+		} else if c.Args[0] == "chmod" && specified {
+			disk.SetExecutable(full, isExecutable)
 		}
 	}
 	return status
@@ -32,7 +32,7 @@ func chmod(c *call) int {
 
 // parseExecuteBit returns the execute permission that a chmod mode sets. specified is false if the mode does not affect
 // that permission.
-func executable(mode string) (runs, says bool) {
+func parseExecuteBit(mode string) (isExecutable, specified bool) {
 	if mode != "" && strings.Trim(mode, "01234567") == "" {
 		return strings.ContainsAny(mode[max(0, len(mode)-3):], "1357"), true
 	}
@@ -42,10 +42,10 @@ func executable(mode string) (runs, says bool) {
 			return false, false
 		}
 		if x := strings.Contains(clause[at+1:], "x"); x || clause[at] == '=' {
-			runs, says = x && clause[at] != '-', true
+			isExecutable, specified = x && clause[at] != '-', true
 		}
 	}
-	return runs, says
+	return isExecutable, specified
 }
 
 // install copies files and sets their mode. It unlinks the destination first, so a running program keeps using the old
@@ -66,7 +66,7 @@ func install(c *call) int {
 		}
 		return 0
 	}
-	from, to, ok := sources(c, o)
+	from, to, ok := parseCopyArgs(c, o)
 	if !ok {
 		return 1
 	}
@@ -76,12 +76,12 @@ func install(c *call) int {
 		if err != nil {
 			return c.Failf(1, "install: cannot stat '%s': No such file or directory", name)
 		}
-		into := target(c, name, to)
+		into := destinationPath(c, name, to)
 		disk.Remove(into)
 		if disk.Write(into, content) != nil {
 			return c.Failf(1, "install: error writing '%s': No space left on device", path.Clean(into))
 		}
-		runs, _ := executable(*mode)
+		runs, _ := parseExecuteBit(*mode)
 		disk.SetExecutable(into, runs)
 	}
 	return 0
@@ -110,9 +110,9 @@ func ln(c *call) int {
 		kind = "symbolic"
 	}
 	for _, name := range names[:len(names)-1] {
-		full, link := c.Env.Path(name), target(c, name, to)
+		full, link := c.Env.Path(name), destinationPath(c, name, to)
 		if *symbolic { // a symbolic link's target is relative to the link's directory
-			full = within(c, path.Dir(link), name)
+			full = resolveIn(c, path.Dir(link), name)
 		}
 		content, err := disk.Read(full)
 		switch {

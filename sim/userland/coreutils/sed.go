@@ -25,7 +25,7 @@ func sed(c *call) int {
 		return c.Failf(1, "sed: %s", problem)
 	}
 	if o.scriptFiles != nil {
-		text, ok := c.Input(o.scriptFiles)
+		text, ok := c.ReadInputs(o.scriptFiles)
 		if !ok {
 			return 1
 		}
@@ -46,10 +46,10 @@ func sed(c *call) int {
 			return runSed(c, commands, text, o.quiet)
 		})
 	}
-	ok, read := true, func() string { return c.Stdin.Line(c.Proc) }
+	ok, read := true, func() string { return c.Stdin.ReadLine(c.Proc) }
 	if len(o.files) > 0 {
 		var text string
-		text, ok = c.Input(o.files)
+		text, ok = c.ReadInputs(o.files)
 		read = textReader(text)
 	}
 	streamSed(c, commands, read, o.quiet, func(s string) { c.Printf("%s", s) })
@@ -150,18 +150,18 @@ func editFiles(c *call, files []string, suffix string, edit func(string) string)
 
 // sedCommand is a parsed sed command with its addresses.
 type sedCommand struct {
-	from, to *sedAddress // nil if the address is absent
-	negated  bool
-	inRange  bool // the current line is inside the address range
-	verb     byte
-	text     string // the text argument of the a, i and c commands
-	re       *regexp.Regexp
-	with     []sedPart // the replacement of the s command
-	nth      int       // the match that s replaces; if global, the first of those it replaces
-	global   bool
-	print    bool
-	chars    map[rune]rune // the character mapping of the y command
-	block    []*sedCommand
+	from, to    *sedAddress // nil if the address is absent
+	negated     bool
+	inRange     bool // the current line is inside the address range
+	verb        byte
+	text        string // the text argument of the a, i and c commands
+	re          *regexp.Regexp
+	replacement []sedPart // the replacement of the s command
+	nth         int       // the match that s replaces; if global, the first of those it replaces
+	global      bool
+	print       bool
+	chars       map[rune]rune // the character mapping of the y command
+	block       []*sedCommand
 }
 
 // sedAddress selects the input lines to which a sed command applies.
@@ -180,20 +180,20 @@ type sedPart struct {
 
 // sedRun is the state of sed while it processes one input.
 type sedRun struct {
-	call    *call
-	read    func() string
-	lines   []string // the lines read so far
-	ended   bool     // all input has been read
-	open    bool     // the last line has no trailing newline
-	at      int      // index of the line in the pattern space
-	space   string
-	hold    []byte // a byte slice so that H can append in place, since it may collect the whole input
-	out     strings.Builder
-	after   []string // text queued by the a command, printed at the end of the cycle
-	quiet   bool
-	deleted bool
-	quit    bool
-	started int // the line number at which a +N range started
+	call           *call
+	readLine       func() string
+	lines          []string // the lines read so far
+	atEOF          bool     // all input has been read
+	missingNewline bool     // the last line has no trailing newline
+	lineIndex      int      // index of the line in the pattern space
+	patternSpace   string
+	holdSpace      []byte // a byte slice so that H can append in place, since it may collect the whole input
+	out            strings.Builder
+	appended       []string // text queued by the a command, printed at the end of the cycle
+	quiet          bool
+	deleted        bool
+	quit           bool
+	rangeStart     int // the line number at which a +N range started
 }
 
 // runSed applies sed commands to text and returns the result.
@@ -205,40 +205,40 @@ func runSed(c *call, list []*sedCommand, text string, quiet bool) string {
 
 // textReader returns a function that yields the next line of text on each call.
 func textReader(text string) func() string {
-	from := program.Text(text)
-	return func() string { return from.Line(nil) }
+	from := program.TextPipe(text)
+	return func() string { return from.ReadLine(nil) }
 }
 
 // streamSed applies sed commands to the lines returned by read, which returns "" at EOF. It writes each result
 // immediately.
 func streamSed(c *call, list []*sedCommand, read func() string, quiet bool, write func(string)) {
-	r := &sedRun{call: c, read: read, quiet: quiet}
-	for r.at = 0; !r.quit && r.has(r.at); r.at++ {
-		r.space, r.deleted = r.lines[r.at], false
+	r := &sedRun{call: c, readLine: read, quiet: quiet}
+	for r.lineIndex = 0; !r.quit && r.hasLine(r.lineIndex); r.lineIndex++ {
+		r.patternSpace, r.deleted = r.lines[r.lineIndex], false
 		r.run(list)
 		if !r.deleted && !quiet {
-			r.out.WriteString(r.space + "\n")
+			r.out.WriteString(r.patternSpace + "\n")
 		}
-		for _, text := range r.after {
+		for _, text := range r.appended {
 			r.out.WriteString(text + "\n")
 		}
 		out := r.out.String()
-		if r.open && r.at == len(r.lines)-1 && !r.quit {
+		if r.missingNewline && r.lineIndex == len(r.lines)-1 && !r.quit {
 			out = strings.TrimSuffix(out, "\n")
 		}
 		write(out)
-		r.after = nil
+		r.appended = nil
 		r.out.Reset()
 	}
 }
 
 // hasLine reports whether the input has a line with index i, blocking until that is known.
-func (r *sedRun) has(i int) bool {
-	for len(r.lines) <= i && !r.ended {
-		line, whole := strings.CutSuffix(r.read(), "\n")
-		r.ended = !whole
+func (r *sedRun) hasLine(i int) bool {
+	for len(r.lines) <= i && !r.atEOF {
+		line, whole := strings.CutSuffix(r.readLine(), "\n")
+		r.atEOF = !whole
 		if whole || line != "" {
-			r.lines, r.open = append(r.lines, line), !whole
+			r.lines, r.missingNewline = append(r.lines, line), !whole
 		}
 	}
 	return i < len(r.lines)
@@ -250,18 +250,18 @@ func (r *sedRun) run(list []*sedCommand) {
 			return
 		}
 		if r.selects(c) != c.negated {
-			r.do(c)
+			r.execute(c)
 		}
 	}
 }
 
 func (r *sedRun) matches(a *sedAddress) bool {
-	n := r.at + 1
+	n := r.lineIndex + 1
 	switch {
 	case a.last:
-		return !r.has(n)
+		return !r.hasLine(n)
 	case a.re != nil:
-		return a.re.MatchString(r.space)
+		return a.re.MatchString(r.patternSpace)
 	case a.step > 0:
 		return n >= a.line && (n-a.line)%a.step == 0
 	}
@@ -269,40 +269,40 @@ func (r *sedRun) matches(a *sedAddress) bool {
 }
 
 func (r *sedRun) selects(c *sedCommand) bool {
-	switch n := r.at + 1; {
+	switch n := r.lineIndex + 1; {
 	case c.from == nil:
 		return true
 	case c.to == nil:
 		return r.matches(c.from)
 	case c.inRange:
-		end := c.to.re != nil && r.matches(c.to) || c.to.last && !r.has(n) || c.to.line > 0 && n >= c.to.line ||
-			c.to.relative && n >= r.started+c.to.step
+		end := c.to.re != nil && r.matches(c.to) || c.to.last && !r.hasLine(n) || c.to.line > 0 && n >= c.to.line ||
+			c.to.relative && n >= r.rangeStart+c.to.step
 		c.inRange = !end
 		return c.to.line == 0 || n <= c.to.line
 	case r.matches(c.from):
-		r.started = n
+		r.rangeStart = n
 		c.inRange = !(c.to.line > 0 && c.to.line <= n) && !(c.to.relative && c.to.step == 0)
 		return true
 	}
 	return false
 }
 
-func (r *sedRun) do(c *sedCommand) {
+func (r *sedRun) execute(c *sedCommand) {
 	switch c.verb {
 	case '{':
 		r.run(c.block)
 	case 'd':
 		r.deleted = true
 	case 'p':
-		if r.holds(len(r.space)) {
-			r.out.WriteString(r.space + "\n")
+		if r.chargeMemory(len(r.patternSpace)) {
+			r.out.WriteString(r.patternSpace + "\n")
 		}
 	case '=':
-		r.out.WriteString(itoa(r.at+1) + "\n")
+		r.out.WriteString(itoa(r.lineIndex+1) + "\n")
 	case 'q':
 		r.quit = true
 	case 'a':
-		r.after = append(r.after, c.text)
+		r.appended = append(r.appended, c.text)
 	case 'i':
 		r.out.WriteString(c.text + "\n")
 	case 'c':
@@ -312,66 +312,66 @@ func (r *sedRun) do(c *sedCommand) {
 		}
 	case 's':
 		if r.substitute(c) && c.print {
-			r.out.WriteString(r.space + "\n")
+			r.out.WriteString(r.patternSpace + "\n")
 		}
 	case 'y':
-		r.space = strings.Map(func(ch rune) rune {
+		r.patternSpace = strings.Map(func(ch rune) rune {
 			if to, ok := c.chars[ch]; ok {
 				return to
 			}
 			return ch
-		}, r.space)
+		}, r.patternSpace)
 	default:
-		r.move(c.verb)
+		r.executeBufferCommand(c.verb)
 	}
 }
 
 // executeBufferCommand runs the commands that fetch the next line (n, N) or use the hold space (g, G, h, H, x).
-func (r *sedRun) move(verb byte) {
+func (r *sedRun) executeBufferCommand(verb byte) {
 	switch verb {
 	case 'n':
 		if !r.quiet {
-			r.out.WriteString(r.space + "\n")
+			r.out.WriteString(r.patternSpace + "\n")
 		}
-		if !r.has(r.at + 1) {
+		if !r.hasLine(r.lineIndex + 1) {
 			r.deleted, r.quit = true, true
 			return
 		}
-		r.at++
-		r.space = r.lines[r.at]
+		r.lineIndex++
+		r.patternSpace = r.lines[r.lineIndex]
 	case 'N':
-		if r.has(r.at + 1) {
-			r.at++
-			r.space += "\n" + r.lines[r.at]
+		if r.hasLine(r.lineIndex + 1) {
+			r.lineIndex++
+			r.patternSpace += "\n" + r.lines[r.lineIndex]
 		}
 	case 'h':
-		r.hold = []byte(r.space)
+		r.holdSpace = []byte(r.patternSpace)
 	case 'H':
-		if r.holds(len(r.space)) {
-			r.hold = append(append(r.hold, '\n'), r.space...)
+		if r.chargeMemory(len(r.patternSpace)) {
+			r.holdSpace = append(append(r.holdSpace, '\n'), r.patternSpace...)
 		}
 	case 'g':
-		r.space = string(r.hold)
+		r.patternSpace = string(r.holdSpace)
 	case 'G':
-		if r.holds(len(r.hold)) {
-			r.space += "\n" + string(r.hold)
+		if r.chargeMemory(len(r.holdSpace)) {
+			r.patternSpace += "\n" + string(r.holdSpace)
 		}
 	case 'x':
-		r.space, r.hold = string(r.hold), []byte(r.space)
+		r.patternSpace, r.holdSpace = string(r.holdSpace), []byte(r.patternSpace)
 	}
 }
 
 // Memory thresholds for sed, in bytes. Allocations up to sedChargeThreshold are not charged to the budget; sedTooLarge
 // is enough to exceed it.
 const (
-	sedCounts   = 1 << 20
-	sedTooLarge = 64<<20 + 1
+	sedChargeThreshold = 1 << 20
+	sedTooLarge        = 64<<20 + 1
 )
 
 // chargeMemory charges an allocation of n bytes to the budget. If the budget is exceeded, it makes sed quit and returns
 // false.
-func (r *sedRun) holds(n int) bool {
-	if n > sedCounts && !r.call.Env.Budget.Spend(r.call.Proc, program.Memory, n) {
+func (r *sedRun) chargeMemory(n int) bool {
+	if n > sedChargeThreshold && !r.call.Env.Budget.Spend(r.call.Proc, program.Memory, n) {
 		r.deleted, r.quit = true, true
 	}
 	return !r.quit
@@ -380,9 +380,9 @@ func (r *sedRun) holds(n int) bool {
 func (r *sedRun) substitute(c *sedCommand) bool {
 	var b strings.Builder
 	at, done := 0, false
-	place := 24 + 16*(c.re.NumSubexp()+1) // bytes needed to store the indexes of one match
-	matches := c.re.FindAllStringSubmatchIndex(r.space, sedTooLarge/place+1)
-	if !r.holds(len(matches) * place) {
+	matchSize := 24 + 16*(c.re.NumSubexp()+1) // bytes needed to store the indexes of one match
+	matches := c.re.FindAllStringSubmatchIndex(r.patternSpace, sedTooLarge/matchSize+1)
+	if !r.chargeMemory(len(matches) * matchSize) {
 		return false
 	}
 	for i, m := range matches {
@@ -392,17 +392,17 @@ func (r *sedRun) substitute(c *sedCommand) bool {
 		if i+1 < c.nth || i+1 > c.nth && !c.global {
 			continue
 		}
-		b.WriteString(r.space[at:m[0]])
-		for _, part := range c.with {
+		b.WriteString(r.patternSpace[at:m[0]])
+		for _, part := range c.replacement {
 			b.WriteString(part.text)
 			if part.group >= 0 && m[2*part.group] >= 0 {
-				b.WriteString(r.space[m[2*part.group]:m[2*part.group+1]])
+				b.WriteString(r.patternSpace[m[2*part.group]:m[2*part.group+1]])
 			}
 		}
 		at, done = m[1], true
 	}
-	if done && r.holds(b.Len()) {
-		r.space = b.String() + r.space[at:]
+	if done && r.chargeMemory(b.Len()) {
+		r.patternSpace = b.String() + r.patternSpace[at:]
 	}
 	return done
 }

@@ -11,42 +11,42 @@ func itoa(n int) string { return strconv.Itoa(n) }
 
 // sedParser parses a sed script.
 type sedParser struct {
-	text     string
-	at       int
-	extended bool
-	last     *regexp.Regexp // the previous regular expression, which an empty pattern reuses
+	text       string
+	pos        int
+	extended   bool
+	lastRegexp *regexp.Regexp // the previous regular expression, which an empty pattern reuses
 }
 
 func parseSed(text string, extended bool) ([]*sedCommand, error) {
 	p := &sedParser{text: text, extended: extended}
 	list, err := p.commands(false)
 	if err != nil {
-		return nil, fmt.Errorf("char %d: %w", min(p.at, len(text)), err)
+		return nil, fmt.Errorf("char %d: %w", min(p.pos, len(text)), err)
 	}
 	return list, nil
 }
 
 func (p *sedParser) skip(set string) {
-	for p.at < len(p.text) && strings.IndexByte(set, p.text[p.at]) >= 0 {
-		p.at++
+	for p.pos < len(p.text) && strings.IndexByte(set, p.text[p.pos]) >= 0 {
+		p.pos++
 	}
 }
 
 // next consumes and returns the next character, or 0 at the end of the script.
 func (p *sedParser) next() byte {
-	if p.at >= len(p.text) {
-		p.at++
+	if p.pos >= len(p.text) {
+		p.pos++
 		return 0
 	}
-	p.at++
-	return p.text[p.at-1]
+	p.pos++
+	return p.text[p.pos-1]
 }
 
 func (p *sedParser) peek() byte {
-	if p.at >= len(p.text) {
+	if p.pos >= len(p.text) {
 		return 0
 	}
-	return p.text[p.at]
+	return p.text[p.pos]
 }
 
 func (p *sedParser) commands(inBlock bool) ([]*sedCommand, error) {
@@ -60,14 +60,14 @@ func (p *sedParser) commands(inBlock bool) ([]*sedCommand, error) {
 			}
 			return list, nil
 		case '}':
-			p.at++
+			p.pos++
 			if !inBlock {
 				return nil, fmt.Errorf("unexpected `}'")
 			}
 			return list, nil
 		case '#':
 			for c := p.peek(); c != 0 && c != '\n'; c = p.peek() {
-				p.at++
+				p.pos++
 			}
 			continue
 		}
@@ -87,7 +87,7 @@ func (p *sedParser) command() (*sedCommand, error) {
 	}
 	p.skip(" \t")
 	if c.from != nil && p.peek() == ',' {
-		p.at++
+		p.pos++
 		p.skip(" \t")
 		if c.to, err = p.address(true); err != nil {
 			return nil, err
@@ -98,7 +98,7 @@ func (p *sedParser) command() (*sedCommand, error) {
 	}
 	p.skip(" \t")
 	if p.peek() == '!' {
-		p.at++
+		p.pos++
 		c.negated = true
 		p.skip(" \t")
 	}
@@ -114,7 +114,7 @@ func (p *sedParser) command() (*sedCommand, error) {
 		c.block, err = p.commands(true)
 		return c, err
 	case 'a', 'i', 'c':
-		c.text = p.lines()
+		c.text = p.readTextArgument()
 		if c.text == "" {
 			return nil, fmt.Errorf("expected \\ after `a', `c' or `i'")
 		}
@@ -133,42 +133,42 @@ func (p *sedParser) command() (*sedCommand, error) {
 }
 
 func (p *sedParser) number() int {
-	start := p.at
+	start := p.pos
 	for c := p.peek(); c >= '0' && c <= '9'; c = p.peek() {
-		p.at++
+		p.pos++
 	}
-	n, _ := strconv.Atoi(p.text[start:p.at]) // an empty string of digits yields 0
+	n, _ := strconv.Atoi(p.text[start:p.pos]) // an empty string of digits yields 0
 	return n
 }
 
 // address parses an address and returns nil if there is none. isRangeEnd is true for the second address of a range.
-func (p *sedParser) address(ends bool) (*sedAddress, error) {
+func (p *sedParser) address(isRangeEnd bool) (*sedAddress, error) {
 	switch c := p.peek(); {
 	case c >= '0' && c <= '9':
 		a := &sedAddress{line: p.number()}
-		if p.peek() == '~' && !ends {
-			p.at++
+		if p.peek() == '~' && !isRangeEnd {
+			p.pos++
 			a.step = p.number()
 		}
 		return a, nil
 	case c == '$':
-		p.at++
+		p.pos++
 		return &sedAddress{last: true}, nil
-	case c == '+' && ends:
-		p.at++
+	case c == '+' && isRangeEnd:
+		p.pos++
 		return &sedAddress{relative: true, step: p.number()}, nil
 	case c == '/' || c == '\\':
-		p.at++
+		p.pos++
 		if c == '\\' {
 			c = p.next()
 		}
-		pattern, ok := p.pattern(c)
+		pattern, ok := p.readPattern(c)
 		if !ok {
 			return nil, fmt.Errorf("unterminated address regex")
 		}
 		fold := p.peek() == 'I'
 		if fold {
-			p.at++
+			p.pos++
 		}
 		re, err := p.compile(pattern, fold)
 		return &sedAddress{re: re}, err
@@ -177,29 +177,29 @@ func (p *sedParser) address(ends bool) (*sedAddress, error) {
 }
 
 // readUntil reads up to the delimiter. A delimiter escaped with a backslash is taken literally.
-func (p *sedParser) until(delimiter byte) (string, bool) { return p.read(delimiter, false) }
+func (p *sedParser) readUntil(delimiter byte) (string, bool) { return p.read(delimiter, false) }
 
 // readPattern reads a regular expression up to the delimiter. Since sed 4.9, a delimiter inside brackets, as in
 // s/[^/]*$//, does not end it.
-func (p *sedParser) pattern(delimiter byte) (string, bool) { return p.read(delimiter, true) }
+func (p *sedParser) readPattern(delimiter byte) (string, bool) { return p.read(delimiter, true) }
 
 // bracketExprPattern matches the rest of a bracket expression after its opening [.
-var inBrackets = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
+var bracketExprPattern = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
 
 func (p *sedParser) read(delimiter byte, isPattern bool) (string, bool) {
 	var b strings.Builder
-	for p.at < len(p.text) {
+	for p.pos < len(p.text) {
 		c := p.next()
 		switch {
 		case c == '[' && isPattern && delimiter != '[':
-			set := inBrackets.FindString(p.text[p.at:])
-			p.at += len(set)
+			set := bracketExprPattern.FindString(p.text[p.pos:])
+			p.pos += len(set)
 			b.WriteString("[" + set)
 		case c == delimiter:
 			return b.String(), true
 		case c == '\\' && p.peek() == delimiter:
 			b.WriteByte(p.next())
-		case c == '\\' && p.at < len(p.text):
+		case c == '\\' && p.pos < len(p.text):
 			b.WriteByte(c)
 			b.WriteByte(p.next())
 		default:
@@ -211,12 +211,12 @@ func (p *sedParser) read(delimiter byte, isPattern bool) (string, bool) {
 
 func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 	if pattern == "" {
-		if p.last == nil {
+		if p.lastRegexp == nil {
 			return nil, fmt.Errorf("no previous regular expression")
 		}
-		return p.last, nil
+		return p.lastRegexp, nil
 	}
-	pattern = regular(pattern, p.extended)
+	pattern = posixToRE2(pattern, p.extended)
 	if fold {
 		pattern = "(?i)" + pattern
 	}
@@ -224,17 +224,17 @@ func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w", err)
 	}
-	p.last = re
+	p.lastRegexp = re
 	return re, nil
 }
 
 func (p *sedParser) substitution(c *sedCommand) error {
 	delimiter := p.next()
-	pattern, ok := p.pattern(delimiter)
+	pattern, ok := p.readPattern(delimiter)
 	if !ok {
 		return fmt.Errorf("unterminated `s' command")
 	}
-	with, ok := p.until(delimiter)
+	with, ok := p.readUntil(delimiter)
 	if !ok {
 		return fmt.Errorf("unterminated `s' command")
 	}
@@ -257,18 +257,18 @@ func (p *sedParser) substitution(c *sedCommand) error {
 		default:
 			return fmt.Errorf("unknown option to `s'")
 		}
-		p.at++
+		p.pos++
 	}
 	var err error
 	if c.re, err = p.compile(pattern, fold); err != nil {
 		return err
 	}
-	c.with, err = replacement(with, c.re.NumSubexp())
+	c.replacement, err = parseReplacement(with, c.re.NumSubexp())
 	return err
 }
 
 // parseReplacement parses the replacement of an s command, in which & and \1 to \9 refer to the match and its groups.
-func replacement(text string, groups int) ([]sedPart, error) {
+func parseReplacement(text string, groups int) ([]sedPart, error) {
 	var parts []sedPart
 	var b strings.Builder
 	group := func(n int) {
@@ -303,8 +303,8 @@ func replacement(text string, groups int) ([]sedPart, error) {
 
 func (p *sedParser) transliteration(c *sedCommand) error {
 	delimiter := p.next()
-	from, ok := p.until(delimiter)
-	to, ended := p.until(delimiter)
+	from, ok := p.readUntil(delimiter)
+	to, ended := p.readUntil(delimiter)
 	a, b := []rune(from), []rune(to)
 	if !ok || !ended {
 		return fmt.Errorf("unterminated `y' command")
@@ -321,21 +321,21 @@ func (p *sedParser) transliteration(c *sedCommand) error {
 
 // readTextArgument reads the text of an a, i or c command: the rest of the line, or the text after a backslash
 // including its leading blanks. A trailing backslash continues the text on the next line.
-func (p *sedParser) lines() string {
+func (p *sedParser) readTextArgument() string {
 	p.skip(" \t")
 	if p.peek() == '\\' {
-		p.at++
-		if rest := strings.TrimLeft(p.text[p.at:], " \t"); strings.HasPrefix(rest, "\n") {
-			p.at = len(p.text) - len(rest) + 1
+		p.pos++
+		if rest := strings.TrimLeft(p.text[p.pos:], " \t"); strings.HasPrefix(rest, "\n") {
+			p.pos = len(p.text) - len(rest) + 1
 		}
 	}
 	var b strings.Builder
-	for p.at < len(p.text) {
+	for p.pos < len(p.text) {
 		c := p.next()
 		if c == '\n' {
 			break
 		}
-		if c == '\\' && p.at < len(p.text) {
+		if c == '\\' && p.pos < len(p.text) {
 			c = p.next()
 		}
 		b.WriteByte(c)

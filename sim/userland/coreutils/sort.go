@@ -31,7 +31,7 @@ func sortLines(c *call) int {
 			return c.Failf(exitTrouble, "sort: invalid number at field start: invalid count at start of '%s'", *key)
 		}
 	}
-	text, ok := c.Input(files)
+	text, ok := c.ReadInputs(files)
 	if !ok {
 		return exitTrouble
 	}
@@ -50,7 +50,7 @@ func sortLines(c *call) int {
 		}
 		return cmp.Compare(a, b)
 	}
-	lines := program.Lines(text)
+	lines := program.SplitLines(text)
 	slices.SortStableFunc(lines, func(a, b string) int {
 		order := compare(a, b)
 		if has(reverse, "r") {
@@ -102,26 +102,26 @@ func compareNumbers(a, b string, units bool) int {
 	case strings.HasPrefix(b, "-"):
 		return 1
 	}
-	x, y := digits(a), digits(b)
+	x, y := leadingDigits(a), leadingDigits(b)
 	a, b = a[len(x):], b[len(y):]
 	var fractionA, fractionB string
 	if rest, ok := strings.CutPrefix(a, "."); ok {
-		fractionA = digits(rest)
+		fractionA = leadingDigits(rest)
 		a = rest[len(fractionA):]
 	}
 	if rest, ok := strings.CutPrefix(b, "."); ok {
-		fractionB = digits(rest)
+		fractionB = leadingDigits(rest)
 		b = rest[len(fractionB):]
 	}
 	order := 0
 	if units {
-		order = cmp.Compare(unit(a), unit(b))
+		order = cmp.Compare(unitRank(a), unitRank(b))
 	}
 	return cmp.Or(order, compareDigits(x, y), cmp.Compare(fractionA, fractionB))
 }
 
 // unitRank returns the rank of the size suffix (K, M, G, ...) at the start of text, or 0 if there is none.
-func unit(text string) int {
+func unitRank(text string) int {
 	if text == "" {
 		return 0
 	}
@@ -131,7 +131,7 @@ func unit(text string) int {
 // compareVersions compares version strings, treating runs of digits as numbers, so that v1.9 < v1.10.
 func compareVersions(a, b string) int {
 	for a != "" && b != "" {
-		x, y := digits(a), digits(b)
+		x, y := leadingDigits(a), leadingDigits(b)
 		if x == "" || y == "" {
 			if a[0] != b[0] {
 				return cmp.Compare(a[0], b[0])
@@ -152,4 +152,6 @@ func compareDigits(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-func digits(text string) string { return text[:len(text)-len(strings.TrimLeft(text, "0123456789"))] }
+func leadingDigits(text string) string {
+	return text[:len(text)-len(strings.TrimLeft(text, "0123456789"))]
+}

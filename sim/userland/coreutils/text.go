@@ -27,13 +27,13 @@ func cat(c *call) int {
 			c.Printf("%6d\t%s\n", n, line)
 		}
 	case len(files) == 0:
-		for text := c.Stdin.Some(c.Proc); text != ""; text = c.Stdin.Some(c.Proc) {
+		for text := c.Stdin.ReadAvailable(c.Proc); text != ""; text = c.Stdin.ReadAvailable(c.Proc) {
 			c.Printf("%s", text)
 		}
-	case len(files) == 1 && passed(c, files[0]):
+	case len(files) == 1 && copyBinaryContent(c, files[0]):
 	default:
 		var text string
-		text, ok = c.Input(files)
+		text, ok = c.ReadInputs(files)
 		c.Printf("%s", text)
 	}
 	if !ok {
@@ -43,27 +43,27 @@ func cat(c *call) int {
 }
 
 // copyBinaryContent copies a non-text file to the file that stdout is redirected to. It reports whether it did so.
-func passed(c *call, name string) bool {
+func copyBinaryContent(c *call, name string) bool {
 	content, err := c.Env.Machine.Disk().Read(c.Env.Path(name))
 	if err != nil {
 		return false
 	}
 	switch content.(type) {
-	case hardware.Bytes, *hardware.Rendered:
+	case hardware.Bytes, *hardware.LazyText:
 		return false
 	}
 	return c.Put(content)
 }
 
 // headTailCount is the value of the -n or -c option of head and tail.
-type count struct {
-	n     int
-	bytes bool
-	plus  bool // the count was +N, so tail starts at line N
+type headTailCount struct {
+	n         int
+	bytes     bool
+	fromStart bool // the count was +N, so tail starts at line N
 }
 
 // parseHeadTailArgs parses the arguments of head and tail: -n N, -N, -c N, -f and the files.
-func counted(c *call) (part count, files []string, follow, ok bool) {
+func parseHeadTailArgs(c *call) (part headTailCount, files []string, follow, ok bool) {
 	part.n = 10
 	args := c.Args[1:]
 	for ; len(args) > 0; args = args[1:] {
@@ -86,7 +86,7 @@ func counted(c *call) (part count, files []string, follow, ok bool) {
 			args = args[1:]
 			value = args[0]
 		}
-		part.plus = strings.HasPrefix(value, "+")
+		part.fromStart = strings.HasPrefix(value, "+")
 		var err error
 		if part.n, err = strconv.Atoi(value); err != nil {
 			what := "lines"
@@ -128,23 +128,23 @@ func eachFile(c *call, files []string, show func(name string, from *program.Pipe
 }
 
 func head(c *call) int {
-	part, files, _, ok := counted(c)
+	part, files, _, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
 	return eachFile(c, files, func(_ string, from *program.Pipe) {
 		switch {
 		case part.bytes && part.n < 0:
-			text := from.All(c.Proc)
+			text := from.ReadAll(c.Proc)
 			c.Printf("%s", text[:max(len(text)+part.n, 0)])
 		case part.bytes:
-			c.Printf("%s", from.Bytes(c.Proc, part.n))
+			c.Printf("%s", from.ReadN(c.Proc, part.n))
 		case part.n < 0:
-			all := program.Lines(from.All(c.Proc))
+			all := program.SplitLines(from.ReadAll(c.Proc))
 			printLines(c, all[:max(len(all)+part.n, 0)])
 		default: // head exits as soon as it has read enough lines
 			for n := part.n; n > 0; n-- {
-				line := from.Line(c.Proc)
+				line := from.ReadLine(c.Proc)
 				if line == "" {
 					return
 				}
@@ -155,7 +155,7 @@ func head(c *call) int {
 }
 
 func tail(c *call) int {
-	part, files, follow, ok := counted(c)
+	part, files, follow, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
@@ -168,14 +168,14 @@ func tail(c *call) int {
 		if lines[len(lines)-1] == "" {
 			lines = lines[:len(lines)-1]
 		}
-		if part.plus {
+		if part.fromStart {
 			return strings.Join(lines[min(max(n-1, 0), len(lines)):], "")
 		}
 		return strings.Join(lines[max(len(lines)-n, 0):], "")
 	}
 	seen := map[string]int{}
 	status := eachFile(c, files, func(name string, from *program.Pipe) {
-		text := from.All(c.Proc)
+		text := from.ReadAll(c.Proc)
 		seen[name] = len(text)
 		c.Printf("%s", last(text))
 	})
@@ -189,7 +189,7 @@ func tail(c *call) int {
 // exits. The real tail uses inotify; as an approximation, this one polls every 100ms.
 func followFiles(c *call, files []string, seen map[string]int) {
 	shown := files[len(files)-1]
-	for !c.Unread() {
+	for !c.ReaderClosed() {
 		c.Proc.Sleep(100 * time.Millisecond)
 		for _, name := range files {
 			text, err := c.Env.Machine.Disk().ReadFile(c.Env.Path(name))
@@ -237,10 +237,10 @@ func wc(c *call) int {
 		return [3]int{strings.Count(text, "\n"), len(strings.Fields(text)), len(text)}
 	}
 	if len(files) == 0 {
-		show(counts(c.Stdin.All(c.Proc)), "")
+		show(counts(c.Stdin.ReadAll(c.Proc)), "")
 	}
 	for _, name := range files {
-		text, found := c.Input([]string{name})
+		text, found := c.ReadInputs([]string{name})
 		ok = ok && found
 		if found {
 			show(counts(text), name)
@@ -290,7 +290,7 @@ func tee(c *call) int {
 		paths = append(paths, full)
 	}
 	for first := true; ; first = false {
-		text := c.Stdin.Some(c.Proc)
+		text := c.Stdin.ReadAvailable(c.Proc)
 		if text == "" && !first {
 			return status
 		}
@@ -358,7 +358,7 @@ func cut(c *call) int {
 	if list == "" {
 		return c.Failf(1, "cut: you must specify a list of bytes, characters, or fields")
 	}
-	wanted, ok := ranges(list)
+	wanted, ok := parseRanges(list)
 	if !ok {
 		return c.Failf(1, "cut: invalid field range: '%s'", list)
 	}
@@ -383,7 +383,7 @@ func cut(c *call) int {
 }
 
 // parseRanges parses a list such as 1,3-5,7- and returns a predicate for the selected numbers.
-func ranges(list string) (wanted func(n int) bool, ok bool) {
+func parseRanges(list string) (wanted func(n int) bool, ok bool) {
 	var spans [][2]int
 	for _, item := range strings.Split(list, ",") {
 		from, to, isRange := strings.Cut(item, "-")
@@ -420,9 +420,9 @@ func tr(c *call) int {
 	if len(sets) == 0 || len(sets) == 1 && !*remove && !*squeeze {
 		return c.Failf(1, "tr: missing operand")
 	}
-	from, to := characters(sets[0]), []rune(nil)
+	from, to := expandCharSet(sets[0]), []rune(nil)
 	if len(sets) > 1 {
-		to = characters(sets[1])
+		to = expandCharSet(sets[1])
 	}
 	last := rune(-1)
 	change := func(ch rune) rune {
@@ -446,7 +446,7 @@ func tr(c *call) int {
 		last = ch
 		return ch
 	}
-	for text := c.Stdin.Some(c.Proc); text != ""; text = c.Stdin.Some(c.Proc) {
+	for text := c.Stdin.ReadAvailable(c.Proc); text != ""; text = c.Stdin.ReadAvailable(c.Proc) {
 		c.Printf("%s", strings.Map(change, text))
 		if c.Piped() {
 			c.Proc.Sleep(0) // yield so that the reader of the pipe can run
@@ -456,7 +456,7 @@ func tr(c *call) int {
 }
 
 // expandCharSet expands a character set of tr. It supports a-z, \n, [:upper:], [:lower:], [:digit:] and [:space:].
-func characters(set string) []rune {
+func expandCharSet(set string) []rune {
 	set = strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\\`, `\`, "[:upper:]", "A-Z", "[:lower:]", "a-z", "[:digit:]",
 		"0-9", "[:space:]", " \t\n").Replace(set)
 	var all []rune

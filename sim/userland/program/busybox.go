@@ -7,7 +7,7 @@ import (
 
 // busyboxRewrites translates error messages of GNU programs to their BusyBox equivalents (BusyBox 1.36, libbb and
 // coreutils).
-var busyboxWords = []struct {
+var busyboxRewrites = []struct {
 	gnu     *regexp.Regexp
 	busybox string
 }{
@@ -20,11 +20,11 @@ var busyboxWords = []struct {
 }
 
 // adaptMessage rewrites a GNU error message in BusyBox wording if the environment uses BusyBox.
-func (e *Environment) said(message string) string {
+func (e *Environment) adaptMessage(message string) string {
 	if !e.BusyBox || strings.Contains(message, "\n") {
 		return message
 	}
-	for _, w := range busyboxWords {
+	for _, w := range busyboxRewrites {
 		if w.gnu.MatchString(message) {
 			return w.gnu.ReplaceAllString(message, w.busybox)
 		}

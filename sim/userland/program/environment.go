@@ -46,24 +46,24 @@ type User struct {
 // Host gives a machine's shells access to services outside the machine's file system.
 type Host interface {
 	// IsTextBusy reports whether a file cannot be written because a running service is executing it.
-	Busy(m *hardware.Machine, path string) bool
+	IsTextBusy(m *hardware.Machine, path string) bool
 	// SetClock shifts a machine's wall clock by the given duration.
 	SetClock(m *hardware.Machine, by time.Duration) error
 	// Started is called whenever a shell starts a background job.
 	Started(job *hardware.Process)
 	// IsGrading reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
 	// even if a file of the same name exists.
-	Examines() bool
+	IsGrading() bool
 	// OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the
 	// shell should run the file's current content.
-	Script(m *hardware.Machine, path string) (script Script, ok bool)
+	OriginalScript(m *hardware.Machine, path string) (script Script, ok bool)
 	// CommandNotFound returns advice for an unknown command, or the zero Advice if there is none.
 	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
 
 // PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it.
-func (e *Environment) Complain(to io.Writer, format string, args ...any) {
-	fmt.Fprintln(to, e.said(fmt.Sprintf(format, args...)))
+func (e *Environment) PrintError(to io.Writer, format string, args ...any) {
+	fmt.Fprintln(to, e.adaptMessage(fmt.Sprintf(format, args...)))
 }
 
 // NewEnvironment returns the environment of a fresh login on machine m.
@@ -99,11 +99,11 @@ var standardDirs = [...]string{"/", "/bin", "/etc", "/home", "/mnt", "/opt", Hom
 
 // IsDir reports whether an absolute path is a directory of the machine.
 func (e *Environment) IsDir(path string) bool {
-	return slices.ContainsFunc(standardDirs[:], func(dir string) bool { return e.onHost(dir) == path }) ||
+	return slices.ContainsFunc(standardDirs[:], func(dir string) bool { return e.toHostPath(dir) == path }) ||
 		e.Machine.Disk().IsDir(path)
 }
 
-func (e *Environment) onHost(path string) string {
+func (e *Environment) toHostPath(path string) string {
 	if e.HostPath == nil {
 		return path
 	}
@@ -111,20 +111,20 @@ func (e *Environment) onHost(path string) string {
 }
 
 // IsTextBusy reports whether a file cannot be written because a running service is executing it.
-func (e *Environment) Busy(path string) bool {
-	return e.Host != nil && e.Host.Busy(e.Machine, path)
+func (e *Environment) IsTextBusy(path string) bool {
+	return e.Host != nil && e.Host.IsTextBusy(e.Machine, path)
 }
 
 // IsGrading reports whether the shell is used to grade an exam.
-func (e *Environment) Examines() bool { return e.Host != nil && e.Host.Examines() }
+func (e *Environment) IsGrading() bool { return e.Host != nil && e.Host.IsGrading() }
 
 // OriginalScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
 // should run the file's current content.
-func (e *Environment) Script(path string) (script Script, ok bool) {
+func (e *Environment) OriginalScript(path string) (script Script, ok bool) {
 	if e.Host == nil {
 		return script, false
 	}
-	return e.Host.Script(e.Machine, path)
+	return e.Host.OriginalScript(e.Machine, path)
 }
 
 // Lookup returns a variable's value, "" if it is not set.
@@ -140,7 +140,7 @@ func (e *Environment) Getenv(name string) (value string, set bool) {
 }
 
 // Path resolves a file name to an absolute path on the machine's disk.
-func (e *Environment) Path(name string) string { return e.onHost(e.Abs(name)) }
+func (e *Environment) Path(name string) string { return e.toHostPath(e.Abs(name)) }
 
 // Abs resolves a file name to an absolute path as programs see it, which in a container differs from the path on the
 // machine's disk.
@@ -167,7 +167,7 @@ func (e *Environment) Abs(name string) string {
 }
 
 // ExportedNames returns the names of the exported variables, sorted.
-func (e *Environment) Names() []string {
+func (e *Environment) ExportedNames() []string {
 	names := make([]string, 0, len(e.Vars))
 	for name, v := range e.Vars { // any order: the names are sorted below
 		if v.Exported && v.Set {

@@ -17,14 +17,14 @@ type Pipe struct {
 	// OnWait, if not nil, is called whenever a reader starts to block.
 	OnWait func()
 
-	tty     *TTY                            // set if this pipe is the input of a pseudo-terminal
-	typist  func() (line string, more bool) // set if this pipe reads from a user's keyboard
-	device  func() string                   // set if this pipe reads from an endless device such as /dev/zero
-	unread  []byte
-	held    int  // number of background jobs that hold the write end, in addition to the original writer
-	ended   bool // all writers have closed the pipe
-	left    bool // the reader has closed the pipe
-	changed sim.Signal
+	tty          *TTY                            // set if this pipe is the input of a pseudo-terminal
+	readKeyboard func() (line string, more bool) // set if this pipe reads from a user's keyboard
+	readDevice   func() string                   // set if this pipe reads from an endless device such as /dev/zero
+	unread       []byte
+	extraWriters int  // number of background jobs that hold the write end, in addition to the original writer
+	writeClosed  bool // all writers have closed the pipe
+	readClosed   bool // the reader has closed the pipe
+	changed      sim.Signal
 }
 
 // ErrPipe is returned by a write to a pipe that has no reader. It corresponds to EPIPE, which follows SIGPIPE.
@@ -34,46 +34,46 @@ var ErrPipe = errors.New("broken pipe")
 const ExitPipe = 141
 
 // TextPipe returns a pipe that yields text followed by EOF. Programs read files through such a pipe.
-func Text(text string) *Pipe { return &Pipe{unread: []byte(text), ended: true} }
+func TextPipe(text string) *Pipe { return &Pipe{unread: []byte(text), writeClosed: true} }
 
 // Keyboard returns a pipe that reads from a user's terminal. It calls readLine whenever a program needs a line; virtual
 // time is paused during the call. readLine returns more == false for Ctrl-D.
-func Keyboard(typist func() (line string, more bool)) *Pipe { return &Pipe{typist: typist} }
+func Keyboard(readLine func() (line string, more bool)) *Pipe { return &Pipe{readKeyboard: readLine} }
 
 // DevicePipe returns a pipe that reads from an endless device. more returns the next chunk, or "" to end the input.
-func Endless(more func() string) *Pipe { return &Pipe{device: more} }
+func DevicePipe(more func() string) *Pipe { return &Pipe{readDevice: more} }
 
 // IsTerminal reports whether the pipe stands for a terminal.
-func (p *Pipe) Terminal() bool { return p == nil || p.typist != nil || p.tty != nil }
+func (p *Pipe) IsTerminal() bool { return p == nil || p.readKeyboard != nil || p.tty != nil }
 
 // fill blocks until more data may be available or all writers have closed the pipe.
-func (p *Pipe) await(proc *sim.Proc) {
+func (p *Pipe) fill(proc *sim.Proc) {
 	switch {
-	case p.device != nil:
-		piece := p.device()
-		p.unread, p.ended = append(p.unread, piece...), piece == ""
+	case p.readDevice != nil:
+		piece := p.readDevice()
+		p.unread, p.writeClosed = append(p.unread, piece...), piece == ""
 		return
 	case p.tty != nil && p.tty.deliver():
 		return
-	case p.typist == nil:
+	case p.readKeyboard == nil:
 		if p.OnWait != nil {
 			p.OnWait()
 		}
 		p.changed.Wait(proc, sim.Forever)
 		return
 	}
-	line, more := p.typist()
-	p.unread, p.ended = append(p.unread, line...), !more
+	line, more := p.readKeyboard()
+	p.unread, p.writeClosed = append(p.unread, line...), !more
 }
 
 // Write appends b to the pipe. On a pseudo-terminal, b is processed as keystrokes. Write returns ErrPipe if the reader
 // has closed the pipe.
 func (p *Pipe) Write(b []byte) (int, error) {
-	if p.left {
+	if p.readClosed {
 		return 0, ErrPipe
 	}
 	if p.tty != nil {
-		p.tty.press(b)
+		p.tty.handleKeys(b)
 	} else {
 		p.unread = append(p.unread, b...)
 	}
@@ -82,37 +82,37 @@ func (p *Pipe) Write(b []byte) (int, error) {
 }
 
 // CloseWrite releases one writer. The pipe reaches EOF when the last writer is released.
-func (p *Pipe) End() {
-	p.held--
-	if p.held < 0 {
-		p.ended = p.ended || p.tty == nil // a pseudo-terminal delivers its buffered lines before EOF
+func (p *Pipe) CloseWrite() {
+	p.extraWriters--
+	if p.extraWriters < 0 {
+		p.writeClosed = p.writeClosed || p.tty == nil // a pseudo-terminal delivers its buffered lines before EOF
 		p.changed.Broadcast()
 	}
 }
 
 // CloseRead closes the read end and discards unread data. Later writes fail with ErrPipe.
-func (p *Pipe) Leave() {
+func (p *Pipe) CloseRead() {
 	if p != nil {
-		p.left, p.unread = true, nil
+		p.readClosed, p.unread = true, nil
 		p.changed.Broadcast()
 	}
 }
 
 // waitForData blocks proc until the pipe has data. It returns false at EOF.
-func (p *Pipe) wait(proc *sim.Proc) bool {
+func (p *Pipe) waitForData(proc *sim.Proc) bool {
 	if p == nil {
 		return false
 	}
-	for len(p.unread) == 0 && !p.ended {
-		p.await(proc)
+	for len(p.unread) == 0 && !p.writeClosed {
+		p.fill(proc)
 	}
 	return len(p.unread) > 0
 }
 
 // ReadLine blocks until a line is available and returns it, including its newline if it has one. It returns "" at EOF.
-func (p *Pipe) Line(proc *sim.Proc) string {
+func (p *Pipe) ReadLine(proc *sim.Proc) string {
 	for from := 0; p != nil; {
-		if i := bytes.IndexByte(p.unread[from:], '\n'); i >= 0 || p.ended {
+		if i := bytes.IndexByte(p.unread[from:], '\n'); i >= 0 || p.writeClosed {
 			n := len(p.unread)
 			if i >= 0 {
 				n = from + i + 1
@@ -122,14 +122,14 @@ func (p *Pipe) Line(proc *sim.Proc) string {
 			return line
 		}
 		from = len(p.unread)
-		p.await(proc)
+		p.fill(proc)
 	}
 	return ""
 }
 
 // ReadAvailable blocks until the pipe has data and returns all of it. It returns "" at EOF.
-func (p *Pipe) Some(proc *sim.Proc) string {
-	if !p.wait(proc) {
+func (p *Pipe) ReadAvailable(proc *sim.Proc) string {
+	if !p.waitForData(proc) {
 		return ""
 	}
 	text := string(p.unread)
@@ -138,19 +138,19 @@ func (p *Pipe) Some(proc *sim.Proc) string {
 }
 
 // Discard drops the data currently buffered in the pipe.
-func (p *Pipe) Skip() {
+func (p *Pipe) Discard() {
 	if p != nil {
 		p.unread = nil
 	}
 }
 
 // ReadAll blocks until EOF and returns all data in the pipe.
-func (p *Pipe) All(proc *sim.Proc) string {
+func (p *Pipe) ReadAll(proc *sim.Proc) string {
 	if p == nil {
 		return ""
 	}
-	for !p.ended {
-		p.await(proc)
+	for !p.writeClosed {
+		p.fill(proc)
 	}
 	text := string(p.unread)
 	p.unread = nil
@@ -158,16 +158,16 @@ func (p *Pipe) All(proc *sim.Proc) string {
 }
 
 // Reader returns an io.Reader that reads from the pipe on behalf of proc.
-func (p *Pipe) Reader(proc *sim.Proc) io.Reader { return &reader{p, proc} }
+func (p *Pipe) Reader(proc *sim.Proc) io.Reader { return &pipeReader{p, proc} }
 
-type reader struct {
+type pipeReader struct {
 	pipe *Pipe
 	proc *sim.Proc
 }
 
 // Read implements io.Reader.
-func (r *reader) Read(b []byte) (int, error) {
-	if !r.pipe.wait(r.proc) {
+func (r *pipeReader) Read(b []byte) (int, error) {
+	if !r.pipe.waitForData(r.proc) {
 		return 0, io.EOF
 	}
 	n := copy(b, r.pipe.unread)
@@ -176,32 +176,32 @@ func (r *reader) Read(b []byte) (int, error) {
 }
 
 // hookedWriter wraps a program's stdout or stderr with optional callbacks.
-type output struct {
+type hookedWriter struct {
 	io.Writer
-	broken func()                  // if not nil, called when a write fails with ErrPipe
-	hold   func() (release func()) // if not nil, called for each background job that keeps this stream open
-	spend  func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
+	onBrokenPipe func()                  // if not nil, called when a write fails with ErrPipe
+	hold         func() (release func()) // if not nil, called for each background job that keeps this stream open
+	spend        func(n int) bool        // if not nil, charges written bytes to the budget; returns false when it is exceeded
 }
 
 // Write implements io.Writer. It returns ErrPipe if the pipe has no reader or the output budget is exceeded.
-func (o *output) Write(b []byte) (n int, err error) {
+func (o *hookedWriter) Write(b []byte) (n int, err error) {
 	err = ErrPipe
 	if o.spend == nil || o.spend(len(b)) {
 		n, err = o.Writer.Write(b)
 	}
-	if err == ErrPipe && o.broken != nil {
-		o.broken()
+	if err == ErrPipe && o.onBrokenPipe != nil {
+		o.onBrokenPipe()
 	}
 	return n, err
 }
 
 // wrapOutputs returns a copy of the streams with change applied to the hooks of stdout and stderr.
-func (s Streams) each(change func(o output) *output) Streams {
+func (s Streams) wrapOutputs(change func(o hookedWriter) *hookedWriter) Streams {
 	wrap := func(w io.Writer) io.Writer {
-		if o, wrapped := w.(*output); wrapped {
+		if o, wrapped := w.(*hookedWriter); wrapped {
 			return change(*o)
 		}
-		return change(output{Writer: w})
+		return change(hookedWriter{Writer: w})
 	}
 	if s.Stdout == s.Stderr {
 		s.Stdout = wrap(s.Stdout)
@@ -214,17 +214,17 @@ func (s Streams) each(change func(o output) *output) Streams {
 
 // OnBrokenPipe returns streams that call broken on a write to a pipe without a reader. It replaces any previous
 // callback.
-func (s Streams) OnPipe(broken func()) Streams {
-	return s.each(func(o output) *output {
-		o.broken = broken
+func (s Streams) OnBrokenPipe(broken func()) Streams {
+	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
+		o.onBrokenPipe = broken
 		return &o
 	})
 }
 
 // WithWriteLimit returns streams that pass the size of each write to spend. If spend returns false, the write fails as
 // on a broken pipe.
-func (s Streams) Counted(spend func(n int) bool) Streams {
-	return s.each(func(o output) *output {
+func (s Streams) WithWriteLimit(spend func(n int) bool) Streams {
+	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
 		o.spend = spend
 		return &o
 	})
@@ -233,7 +233,7 @@ func (s Streams) Counted(spend func(n int) bool) Streams {
 // OnHold returns streams that call hold for each background job that may write to them, and call the returned release
 // function when the job ends.
 func (s Streams) OnHold(hold func() (release func())) Streams {
-	return s.each(func(o output) *output {
+	return s.wrapOutputs(func(o hookedWriter) *hookedWriter {
 		outer := o.hold
 		o.hold = func() func() {
 			release := hold()
@@ -254,12 +254,12 @@ func (s Streams) OnHold(hold func() (release func())) Streams {
 func (s Streams) Hold() (release func()) {
 	var held []func()
 	for _, w := range []io.Writer{s.Stdout, s.Stderr} {
-		if o, wrapped := w.(*output); wrapped && o.hold != nil {
+		if o, wrapped := w.(*hookedWriter); wrapped && o.hold != nil {
 			held = append(held, o.hold())
 		}
 		if p := pipeOf(w); p != nil {
-			p.held++
-			held = append(held, p.End)
+			p.extraWriters++
+			held = append(held, p.CloseWrite)
 		}
 	}
 	return func() {
@@ -271,7 +271,7 @@ func (s Streams) Hold() (release func()) {
 
 // pipeOf returns the Pipe underlying w, or nil if w is not a pipe.
 func pipeOf(w io.Writer) *Pipe {
-	if o, wrapped := w.(*output); wrapped {
+	if o, wrapped := w.(*hookedWriter); wrapped {
 		w = o.Writer
 	}
 	p, _ := w.(*Pipe)
@@ -283,15 +283,15 @@ func (s Streams) Piped() bool { return pipeOf(s.Stdout) != nil }
 
 // ReaderClosed reports whether standard output is a pipe whose reader has closed it. It lets a program detect this
 // without writing.
-func (s Streams) Unread() bool {
+func (s Streams) ReaderClosed() bool {
 	p := pipeOf(s.Stdout)
-	return p != nil && p.left
+	return p != nil && p.readClosed
 }
 
 // IsTerminal reports whether standard output is a terminal.
-func (s Streams) Terminal() bool {
+func (s Streams) IsTerminal() bool {
 	w := s.Stdout
-	if o, wrapped := w.(*output); wrapped {
+	if o, wrapped := w.(*hookedWriter); wrapped {
 		w = o.Writer
 	}
 	_, is := w.(interface{ Terminal() })
@@ -302,7 +302,7 @@ func (s Streams) Terminal() bool {
 // false if standard output is not a file.
 func (s Streams) Put(content hardware.Content) bool {
 	w := s.Stdout
-	if o, wrapped := w.(*output); wrapped {
+	if o, wrapped := w.(*hookedWriter); wrapped {
 		w = o.Writer
 	}
 	f, is := w.(interface{ Put(hardware.Content) })
@@ -313,12 +313,12 @@ func (s Streams) Put(content hardware.Content) bool {
 }
 
 // ReadN blocks until n bytes are available and returns them. At EOF it returns fewer.
-func (p *Pipe) Bytes(proc *sim.Proc, n int) string {
+func (p *Pipe) ReadN(proc *sim.Proc, n int) string {
 	if p == nil {
 		return ""
 	}
-	for len(p.unread) < n && !p.ended {
-		p.await(proc)
+	for len(p.unread) < n && !p.writeClosed {
+		p.fill(proc)
 	}
 	n = min(n, len(p.unread))
 	text := string(p.unread[:n])
@@ -341,7 +341,7 @@ func (c *Call) Lines(files []string, ok *bool) iter.Seq[string] {
 				from, found = c.Open(name)
 				*ok = *ok && found
 			}
-			for line := from.Line(c.Proc); line != ""; line = from.Line(c.Proc) {
+			for line := from.ReadLine(c.Proc); line != ""; line = from.ReadLine(c.Proc) {
 				if line[len(line)-1] == '\n' {
 					line = line[:len(line)-1]
 				}

@@ -56,24 +56,24 @@ type Call struct {
 
 // Login describes an interactive shell nested inside another, as opened by ssh or su.
 type Login struct {
-	Env      *Environment
-	Farewell string                     // the message printed when the nested shell exits
-	Find     func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
-	Lasts    func() bool                // reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
-	Left     func()                     // if not nil, called when the nested shell exits
-	Then     string                     // a command to run in the outer shell after the nested one exits; may be empty
+	Env             *Environment
+	ExitMessage     string                     // the message printed when the nested shell exits
+	Find            func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
+	IsAlive         func() bool                // reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
+	OnExit          func()                     // if not nil, called when the nested shell exits
+	FollowUpCommand string                     // a command to run in the outer shell after the nested one exits; may be empty
 }
 
 // Confirm prints a question and returns one line of standard input as the answer. At EOF the answer is "y", because a
 // script has no user to ask and its author is assumed to intend the command.
 func (c *Call) Confirm(p *sim.Proc, to io.Writer, question string) string {
 	fmt.Fprint(to, question)
-	line := c.Stdin.Line(p)
+	line := c.Stdin.ReadLine(p)
 	answer := strings.TrimSpace(line)
 	if line == "" {
 		answer = "y"
 	}
-	if line == "" || !c.Stdin.Terminal() { // echo the answer, unless the terminal has already done so
+	if line == "" || !c.Stdin.IsTerminal() { // echo the answer, unless the terminal has already done so
 		fmt.Fprintln(to, answer)
 	}
 	return answer
@@ -84,22 +84,22 @@ func (c *Call) Printf(format string, args ...any) { fmt.Fprintf(c.Stdout, format
 
 // Failf writes a message and a newline to standard error and returns the exit status.
 func (c *Call) Failf(status int, format string, args ...any) int {
-	c.Env.Complain(c.Stderr, format, args...)
+	c.Env.PrintError(c.Stderr, format, args...)
 	return status
 }
 
 // Spend charges work that takes no virtual time to the command's budget. If the budget is exceeded, the program is
 // terminated.
-func (c *Call) Spend(kind Work, n int) {
-	o, counted := c.Stdout.(*output) // only outputs wrapped by the shell enforce a budget
-	if counted && !c.Env.Budget.Spend(c.Proc, kind, n) && o.broken != nil {
-		o.broken()
+func (c *Call) Spend(kind WorkKind, n int) {
+	o, counted := c.Stdout.(*hookedWriter) // only outputs wrapped by the shell enforce a budget
+	if counted && !c.Env.Budget.Spend(c.Proc, kind, n) && o.onBrokenPipe != nil {
+		o.onBrokenPipe()
 	}
 }
 
 // RunAsProcess runs main as a separate process on the environment's machine, waits for it and returns its exit status.
 // If a signal kills the process, the status reflects that signal. If the caller is terminated, the process is too.
-func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Proc) int) int {
+func (c *Call) RunAsProcess(name string, main func(p *hardware.Process, proc *sim.Proc) int) int {
 	done := sim.NewFuture[int]()
 	start := c.Env.Machine.Start
 	if c.Env.Routine {
@@ -116,7 +116,7 @@ func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Pr
 			p.Exit(code, "")
 		})
 	})
-	c.Streams = c.OnPipe(func() {
+	c.Streams = c.OnBrokenPipe(func() {
 		process.Exit(ExitPipe, "broken pipe")
 		c.Stdout, c.Stderr = io.Discard, io.Discard
 	})
@@ -128,7 +128,7 @@ func (c *Call) External(name string, main func(p *hardware.Process, proc *sim.Pr
 }
 
 // DidYouMean returns ` (did you mean "x"?)` for the word most similar to name, or "" if none is similar enough.
-func Nearest(name string, words []string) string {
+func DidYouMean(name string, words []string) string {
 	best := NearestWord(name, words)
 	if best == "" {
 		return ""
@@ -140,7 +140,7 @@ func Nearest(name string, words []string) string {
 func NearestWord(name string, words []string) string {
 	best, score := "", 0
 	for _, w := range words {
-		if s := common(name, w); s > score && 3*s >= 2*max(len(name), len(w)) {
+		if s := commonSubsequenceLen(name, w); s > score && 3*s >= 2*max(len(name), len(w)) {
 			best, score = w, s
 		}
 	}
@@ -148,7 +148,7 @@ func NearestWord(name string, words []string) string {
 }
 
 // commonSubsequenceLen returns the length of the longest common subsequence of a and b.
-func common(a, b string) int {
+func commonSubsequenceLen(a, b string) int {
 	row := make([]int, len(b)+1)
 	for i := range len(a) {
 		diagonal := 0
@@ -166,4 +166,4 @@ func common(a, b string) int {
 }
 
 // JoinArgs joins arguments with spaces, without quoting them.
-func Words(args []string) string { return strings.Join(args, " ") }
+func JoinArgs(args []string) string { return strings.Join(args, " ") }

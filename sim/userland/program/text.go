@@ -10,13 +10,13 @@ import (
 // count against the output budget.
 func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 	const piece = 4096
-	make := func() []byte { return make([]byte, piece) } // the default generator yields zero bytes
+	nextChunk := func() []byte { return make([]byte, piece) } // the default generator yields zero bytes
 	switch path {
 	case "/dev/zero":
 	case "/dev/urandom", "/dev/random":
 		random := proc.Kernel().Rand("shell")
-		zeros := make
-		make = func() []byte {
+		zeros := nextChunk
+		nextChunk = func() []byte {
 			b := zeros()
 			for i := range b {
 				b[i] = byte(random.IntN(256))
@@ -26,11 +26,11 @@ func (e *Environment) Device(path string, proc *sim.Proc) *Pipe {
 	default:
 		return nil
 	}
-	return Endless(func() string {
+	return DevicePipe(func() string {
 		if !e.Budget.Spend(proc, Bytes, piece) {
 			return ""
 		}
-		return string(make())
+		return string(nextChunk())
 	})
 }
 
@@ -39,21 +39,21 @@ func (c *Call) Open(name string) (*Pipe, bool) {
 	if device := c.Env.Device(c.Env.Path(name), c.Proc); device != nil {
 		return device, true
 	}
-	text, ok := c.Read(name)
-	return Text(text), ok
+	text, ok := c.ReadFile(name)
+	return TextPipe(text), ok
 }
 
 // ReadFile returns the content of the named file. On failure it prints the program's error message and returns false.
-func (c *Call) Read(name string) (text string, ok bool) {
+func (c *Call) ReadFile(name string) (text string, ok bool) {
 	path := c.Env.Path(name)
 	data, err := c.Env.Machine.Disk().ReadFile(path)
 	switch device := c.Env.Device(path, c.Proc); {
 	case device != nil:
-		return device.All(c.Proc), true
+		return device.ReadAll(c.Proc), true
 	case err == nil:
 		return string(data), true
 	case path == "/dev/stdin":
-		return c.Stdin.All(c.Proc), true
+		return c.Stdin.ReadAll(c.Proc), true
 	case path == "/dev/null":
 		return "", true
 	case c.Env.IsDir(path):
@@ -66,19 +66,19 @@ func (c *Call) Read(name string) (text string, ok bool) {
 
 // ReadInputs returns the concatenated content of the named files. "-" or an empty list means standard input. ok is
 // false if any file cannot be read.
-func (c *Call) Input(files []string) (text string, ok bool) {
+func (c *Call) ReadInputs(files []string) (text string, ok bool) {
 	defer c.Spend(Steps, 0) // terminate the reader too if producing its input exceeded the budget
 	if len(files) == 0 {
-		return c.Stdin.All(c.Proc), true
+		return c.Stdin.ReadAll(c.Proc), true
 	}
 	var all strings.Builder
 	ok = true
 	for _, name := range files {
 		if name == "-" {
-			all.WriteString(c.Stdin.All(c.Proc))
+			all.WriteString(c.Stdin.ReadAll(c.Proc))
 			continue
 		}
-		text, found := c.Read(name)
+		text, found := c.ReadFile(name)
 		ok = ok && found
 		all.WriteString(text)
 	}
@@ -86,7 +86,7 @@ func (c *Call) Input(files []string) (text string, ok bool) {
 }
 
 // SplitLines splits text into lines, without their newlines.
-func Lines(text string) []string {
+func SplitLines(text string) []string {
 	if text == "" {
 		return nil
 	}

@@ -29,11 +29,11 @@ type TTY struct {
 	// Interrupt terminates the foreground command. It is nil if there is none.
 	Interrupt func()
 
-	pipe     *Pipe
-	echo     io.Writer
-	line     []byte   // the line being typed
-	lines    []string // completed lines not yet read; "" marks the EOF from Ctrl-D
-	sequence int      // length of the escape sequence being received, or 0 if there is none
+	pipe      *Pipe
+	echo      io.Writer
+	line      []byte   // the line being typed
+	lines     []string // completed lines not yet read; "" marks the EOF from Ctrl-D
+	escapeLen int      // length of the escape sequence being received, or 0 if there is none
 }
 
 // NewTTY returns the input pipe of a new pseudo-terminal. Bytes written to the pipe are treated as keystrokes and
@@ -53,21 +53,21 @@ func (p *Pipe) TTY() *TTY {
 }
 
 // Reopen clears the EOF caused by Ctrl-D, so that the next command can read from the terminal.
-func (t *TTY) Reopen() { t.pipe.ended = false }
+func (t *TTY) Reopen() { t.pipe.writeClosed = false }
 
 // deliver makes the next line, or EOF, available to readers. It returns false if there is nothing to deliver.
 func (t *TTY) deliver() bool {
 	p := t.pipe
 	if len(t.lines) == 0 {
-		p.ended = p.held < 0
-		return p.ended
+		p.writeClosed = p.extraWriters < 0
+		return p.writeClosed
 	}
-	p.unread, p.ended = append(p.unread, t.lines[0]...), t.lines[0] == ""
+	p.unread, p.writeClosed = append(p.unread, t.lines[0]...), t.lines[0] == ""
 	t.lines = t.lines[1:]
 	return true
 }
 
-func (t *TTY) press(keys []byte) {
+func (t *TTY) handleKeys(keys []byte) {
 	var shown []byte
 	show := func() {
 		_, _ = t.echo.Write(shown) // ignore errors: the terminal may be detached
@@ -75,8 +75,8 @@ func (t *TTY) press(keys []byte) {
 	}
 	for _, key := range keys {
 		switch {
-		case t.sequence > 0 || key == escape:
-			t.skip(key)
+		case t.escapeLen > 0 || key == escape:
+			t.skipEscape(key)
 		case key == '\r' || key == '\n':
 			shown = append(shown, '\n')
 			t.lines, t.line = append(t.lines, string(t.line)+"\n"), nil
@@ -102,10 +102,10 @@ func (t *TTY) press(keys []byte) {
 
 // skipEscape consumes one byte of an escape sequence, which is either ESC and one key, or ESC [ or ESC O followed by
 // parameters and a final byte.
-func (t *TTY) skip(key byte) {
-	t.sequence++
-	if t.sequence == 2 && key != '[' && key != 'O' || t.sequence > 2 && key >= '@' {
-		t.sequence = 0
+func (t *TTY) skipEscape(key byte) {
+	t.escapeLen++
+	if t.escapeLen == 2 && key != '[' && key != 'O' || t.escapeLen > 2 && key >= '@' {
+		t.escapeLen = 0
 	}
 }
 

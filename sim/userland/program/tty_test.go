@@ -22,8 +22,8 @@ func TestTTYEditsLines(t *testing.T) {
 		var shown strings.Builder
 		input := NewTTY(&shown)
 		_, _ = input.Write([]byte(c.keys))
-		input.End()
-		assert.Equal(t, c.read, input.All(nil), c.name)
+		input.CloseWrite()
+		assert.Equal(t, c.read, input.ReadAll(nil), c.name)
 		assert.Equal(t, c.shown, shown.String(), c.name)
 	}
 }

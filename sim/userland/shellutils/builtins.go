@@ -88,7 +88,7 @@ func id(c *program.Call) int {
 		return strings.Join(words, separator)
 	}
 	groups := slices.Compact(append([]int64{user.GID}, user.Groups...))
-	switch words := program.Words(c.Args[1:]); words {
+	switch words := program.JoinArgs(c.Args[1:]); words {
 	case "":
 		c.Printf("uid=%s gid=%s groups=%s\n", list("0(root)", "", user.UID), list("0(root)", "", user.GID),
 			list("0(root)", ",", groups...))
@@ -131,9 +131,9 @@ func echo(c *program.Call) int {
 			escapes = true
 		}
 	}
-	text := program.Words(args)
+	text := program.JoinArgs(args)
 	if escapes {
-		text = unescaped(text)
+		text = expandEscapes(text)
 	}
 	c.Printf("%s%s", text, end)
 	return 0
@@ -151,7 +151,7 @@ func printf(c *program.Call) int {
 	if len(args) == 0 {
 		return c.Failf(program.ExitUsage, "printf: usage: printf [-v var] format [arguments]")
 	}
-	text, err := format(args[0], args[1:])
+	text, err := formatPrintf(args[0], args[1:])
 	if into != "" {
 		c.Env.Assign(into, text)
 	} else {
@@ -164,10 +164,10 @@ func printf(c *program.Call) int {
 }
 
 // conversionPattern matches a printf conversion: flags, width, precision and verb.
-var conversion = regexp.MustCompile(`%([-+ #0]*)(\*|\d+)?(?:\.(\*|\d+))?([a-zA-Z%])`)
+var conversionPattern = regexp.MustCompile(`%([-+ #0]*)(\*|\d+)?(?:\.(\*|\d+))?([a-zA-Z%])`)
 
 // formatPrintf formats args like printf(1), reusing the format until all arguments are consumed.
-func format(layout string, args []string) (string, error) {
+func formatPrintf(layout string, args []string) (string, error) {
 	next := func() string {
 		if len(args) == 0 {
 			return ""
@@ -180,8 +180,8 @@ func format(layout string, args []string) (string, error) {
 	var problem error
 	for {
 		before, at := len(args), 0
-		for _, m := range conversion.FindAllStringSubmatchIndex(layout, -1) {
-			all.WriteString(unescaped(layout[at:m[0]]))
+		for _, m := range conversionPattern.FindAllStringSubmatchIndex(layout, -1) {
+			all.WriteString(expandEscapes(layout[at:m[0]]))
 			at = m[1]
 			options := "%" + layout[m[2]:m[3]]
 			for i, mark := range []string{"", "."} {
@@ -193,11 +193,11 @@ func format(layout string, args []string) (string, error) {
 					options += mark + value
 				}
 			}
-			text, err := convert(options, layout[m[8]], next)
+			text, err := formatConversion(options, layout[m[8]], next)
 			all.WriteString(text)
 			problem = cmp.Or(problem, err)
 		}
-		all.WriteString(unescaped(layout[at:]))
+		all.WriteString(expandEscapes(layout[at:]))
 		if len(args) == 0 || len(args) == before {
 			return all.String(), problem
 		}
@@ -205,14 +205,14 @@ func format(layout string, args []string) (string, error) {
 }
 
 // formatConversion formats a single printf conversion, taking its argument from next.
-func convert(options string, verb byte, next func() string) (string, error) {
+func formatConversion(options string, verb byte, next func() string) (string, error) {
 	switch verb {
 	case '%':
 		return "%", nil
 	case 's':
 		return fmt.Sprintf(options+"s", next()), nil
 	case 'b':
-		return fmt.Sprintf(options+"s", unescaped(next())), nil
+		return fmt.Sprintf(options+"s", expandEscapes(next())), nil
 	case 'q':
 		quoted, err := syntax.Quote(next(), syntax.LangBash)
 		return fmt.Sprintf(options+"s", quoted), err
@@ -241,7 +241,7 @@ func convert(options string, verb byte, next func() string) (string, error) {
 }
 
 // expandEscapes interprets backslash escapes such as \n.
-func unescaped(text string) string {
+func expandEscapes(text string) string {
 	if !strings.Contains(text, `\`) {
 		return text
 	}

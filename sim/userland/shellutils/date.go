@@ -33,7 +33,7 @@ func date(c *program.Call) int {
 	now := c.Env.Machine.Clock().Now().UTC()
 	if given := cmp.Or(*set, *at); given != "" {
 		var ok bool
-		if now, ok = moment(given, now); !ok {
+		if now, ok = parseDate(given, now); !ok {
 			return c.Failf(1, "date: invalid date '%s'", given)
 		}
 	}
@@ -62,8 +62,8 @@ func date(c *program.Call) int {
 // parseDate parses a time as date -d does. It supports the date strings of coreutils 9 (info coreutils, "Date input
 // formats"): a date, a time of day, a zone, a weekday and relative items, in any order. Named zones other than UTC are
 // not supported.
-func moment(text string, now time.Time) (time.Time, bool) {
-	m := &dateString{now: now, year: now.Year(), month: now.Month(), day: now.Day(), weekday: -1}
+func parseDate(text string, now time.Time) (time.Time, bool) {
+	m := &parsedDate{now: now, year: now.Year(), month: now.Month(), day: now.Day(), weekday: -1}
 	rest := strings.Join(strings.Fields(strings.ToLower(text)), " ")
 	if strings.HasPrefix(rest, "@") && strings.Contains(rest, " ") {
 		return now, false
@@ -71,31 +71,31 @@ func moment(text string, now time.Time) (time.Time, bool) {
 next:
 	for rest != "" {
 		for _, item := range dateItems {
-			if found := regexp.MustCompile(item.pattern).FindStringSubmatch(rest); found != nil && item.take(m, found) {
+			if found := regexp.MustCompile(item.pattern).FindStringSubmatch(rest); found != nil && item.apply(m, found) {
 				rest = strings.TrimLeft(rest[len(found[0]):], " ,\t\n")
 				continue next
 			}
 		}
 		return now, false
 	}
-	return m.time(), true
+	return m.toTime(), true
 }
 
 // parsedDate accumulates the items of a date string during parsing.
-type dateString struct {
+type parsedDate struct {
 	now                 time.Time
 	year, day, weekday  int // weekday is -1 if none was given
 	month               time.Month
 	clock, zone         time.Duration // time since midnight, and offset east of UTC
-	dated, timed        bool
+	hasDate, hasTime    bool
 	years, months, days int
-	length              time.Duration
+	offset              time.Duration
 }
 
 // dateItem is one kind of item in a date string: a regular expression and a function that applies a match.
 type dateItem struct {
 	pattern string
-	take    func(m *dateString, found []string) bool
+	apply   func(m *parsedDate, found []string) bool
 }
 
 const (
@@ -104,73 +104,73 @@ const (
 )
 
 var dateItems = []dateItem{
-	{`^@(-?\d+)(\.\d+)?`, func(m *dateString, found []string) bool {
-		m.now = time.Unix(int64(integer(found[1])), 0).UTC()
+	{`^@(-?\d+)(\.\d+)?`, func(m *parsedDate, found []string) bool {
+		m.now = time.Unix(int64(atoiOrZero(found[1])), 0).UTC()
 		return true
 	}},
-	{`^(\d{4})-(\d\d?)-(\d\d?)t?`, func(m *dateString, found []string) bool {
-		return m.date(found[1], found[2], found[3])
+	{`^(\d{4})-(\d\d?)-(\d\d?)t?`, func(m *parsedDate, found []string) bool {
+		return m.setDate(found[1], found[2], found[3])
 	}},
-	{`^(\d{4})(\d\d)(\d\d)\b`, func(m *dateString, found []string) bool {
-		return m.date(found[1], found[2], found[3])
+	{`^(\d{4})(\d\d)(\d\d)\b`, func(m *parsedDate, found []string) bool {
+		return m.setDate(found[1], found[2], found[3])
 	}},
-	{`^(\d\d?)/(\d\d?)/(\d{4})\b`, func(m *dateString, found []string) bool {
-		return m.date(found[3], found[1], found[2])
+	{`^(\d\d?)/(\d\d?)/(\d{4})\b`, func(m *parsedDate, found []string) bool {
+		return m.setDate(found[3], found[1], found[2])
 	}},
 	{`^(\d\d?):(\d\d)(?::(\d\d)(?:\.\d+)?)?(?: ?([ap])m\b)?` +
-		`(?: ?([+-])(\d\d):?(\d\d)?| ?z)?\b`, (*dateString).time24},
-	{`^(\d\d?) ?([ap])m\b`, func(m *dateString, found []string) bool {
-		return m.time24([]string{"", found[1], "", "", found[2], "", "", ""})
+		`(?: ?([+-])(\d\d):?(\d\d)?| ?z)?\b`, (*parsedDate).setTimeOfDay},
+	{`^(\d\d?) ?([ap])m\b`, func(m *parsedDate, found []string) bool {
+		return m.setTimeOfDay([]string{"", found[1], "", "", found[2], "", "", ""})
 	}},
-	{`^(?:utc|gmt|z)\b`, func(*dateString, []string) bool { return true }},
-	{`^(\d\d?)[ -]` + monthNames + `(?:[ -](\d{4})\b)?`, func(m *dateString, found []string) bool {
-		return m.named(found[3], found[2], found[1])
+	{`^(?:utc|gmt|z)\b`, func(*parsedDate, []string) bool { return true }},
+	{`^(\d\d?)[ -]` + monthNames + `(?:[ -](\d{4})\b)?`, func(m *parsedDate, found []string) bool {
+		return m.setDateWithMonthName(found[3], found[2], found[1])
 	}},
-	{`^` + monthNames + ` (\d\d?)\b(?:,? (\d{4})\b)?`, func(m *dateString, found []string) bool {
-		return m.named(found[3], found[1], found[2])
+	{`^` + monthNames + ` (\d\d?)\b(?:,? (\d{4})\b)?`, func(m *parsedDate, found []string) bool {
+		return m.setDateWithMonthName(found[3], found[1], found[2])
 	}},
-	{`^(?:(next|last|this) )?` + weekdayNames, (*dateString).onWeekday},
+	{`^(?:(next|last|this) )?` + weekdayNames, (*parsedDate).setWeekday},
 	{`^(?:([+-]?) ?(\d+)|(next|last|this|an?))? ?` +
-		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*dateString).relative},
-	{`^(now|today|yesterday|tomorrow|noon|midnight)\b`, func(m *dateString, found []string) bool {
+		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*parsedDate).addRelative},
+	{`^(now|today|yesterday|tomorrow|noon|midnight)\b`, func(m *parsedDate, found []string) bool {
 		m.days += map[string]int{"yesterday": -1, "tomorrow": 1}[found[1]]
 		if found[1] == "noon" || found[1] == "midnight" {
-			m.timed, m.clock = true, map[string]time.Duration{"noon": 12 * time.Hour}[found[1]]
+			m.hasTime, m.clock = true, map[string]time.Duration{"noon": 12 * time.Hour}[found[1]]
 		}
 		return true
 	}},
-	{`^(\d{4})\b`, func(m *dateString, found []string) bool { // a trailing year, as in "Jan 5 10:00:00 2026"
-		m.year = integer(found[1])
-		return m.dated
+	{`^(\d{4})\b`, func(m *parsedDate, found []string) bool { // a trailing year, as in "Jan 5 10:00:00 2026"
+		m.year = atoiOrZero(found[1])
+		return m.hasDate
 	}},
 }
 
-func integer(digits string) int {
+func atoiOrZero(digits string) int {
 	n, _ := strconv.Atoi(digits) // the pattern guarantees digits or an empty string, which yields 0
 	return n
 }
 
-func (m *dateString) date(year, month, day string) bool {
-	m.year = integer(year)
-	m.month = time.Month(integer(month))
-	m.day = integer(day)
-	m.dated = true
+func (m *parsedDate) setDate(year, month, day string) bool {
+	m.year = atoiOrZero(year)
+	m.month = time.Month(atoiOrZero(month))
+	m.day = atoiOrZero(day)
+	m.hasDate = true
 	at := time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC)
 	return at.Month() == m.month && at.Day() == m.day
 }
 
-func (m *dateString) named(year, month, day string) bool {
+func (m *parsedDate) setDateWithMonthName(year, month, day string) bool {
 	if year == "" {
 		year = strconv.Itoa(m.now.Year())
 	}
 	number := strings.Index("janfebmaraprmayjunjulaugsepoctnovdec", month)/3 + 1
-	return m.date(year, strconv.Itoa(number), day)
+	return m.setDate(year, strconv.Itoa(number), day)
 }
 
-func (m *dateString) time24(found []string) bool {
-	hour := integer(found[1])
-	minute := integer(found[2])
-	second := integer(found[3])
+func (m *parsedDate) setTimeOfDay(found []string) bool {
+	hour := atoiOrZero(found[1])
+	minute := atoiOrZero(found[2])
+	second := atoiOrZero(found[3])
 	if found[4] != "" {
 		hour %= 12
 		if found[4] == "p" {
@@ -178,25 +178,25 @@ func (m *dateString) time24(found []string) bool {
 		}
 	}
 	m.clock = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
-	m.zone = time.Duration(integer(found[6]))*time.Hour + time.Duration(integer(found[7]))*time.Minute
+	m.zone = time.Duration(atoiOrZero(found[6]))*time.Hour + time.Duration(atoiOrZero(found[7]))*time.Minute
 	if found[5] == "-" {
 		m.zone = -m.zone
 	}
-	m.timed = true
+	m.hasTime = true
 	return hour < 24 && minute < 60 && second < 61
 }
 
-func (m *dateString) onWeekday(found []string) bool {
+func (m *parsedDate) setWeekday(found []string) bool {
 	m.weekday = strings.Index("sunmontuewedthufrisat", found[2]) / 3
 	m.days += map[string]int{"last": -7, "next": 7}[found[1]]
 	return true
 }
 
-func (m *dateString) relative(found []string) bool {
+func (m *parsedDate) addRelative(found []string) bool {
 	n := 1
 	switch {
 	case found[2] != "":
-		n = integer(found[2])
+		n = atoiOrZero(found[2])
 	case found[3] == "last":
 		n = -1
 	case found[3] == "this":
@@ -210,11 +210,11 @@ func (m *dateString) relative(found []string) bool {
 	}
 	switch found[4][:3] {
 	case "sec":
-		m.length += time.Duration(n) * time.Second
+		m.offset += time.Duration(n) * time.Second
 	case "min":
-		m.length += time.Duration(n) * time.Minute
+		m.offset += time.Duration(n) * time.Minute
 	case "hou":
-		m.length += time.Duration(n) * time.Hour
+		m.offset += time.Duration(n) * time.Hour
 	case "day":
 		m.days += n
 	case "wee":
@@ -229,17 +229,17 @@ func (m *dateString) relative(found []string) bool {
 	return true
 }
 
-func (m *dateString) time() time.Time {
+func (m *parsedDate) toTime() time.Time {
 	at := m.now
-	if m.dated || m.timed || m.weekday >= 0 {
+	if m.hasDate || m.hasTime || m.weekday >= 0 {
 		at = time.Date(m.year, m.month, m.day, 0, 0, 0, 0, time.UTC).Add(m.clock - m.zone)
 	}
-	if m.weekday >= 0 && !m.dated {
+	if m.weekday >= 0 && !m.hasDate {
 		ahead := (m.weekday - int(at.Weekday()) + 7) % 7
 		if ahead > 0 && m.days >= 7 { // "next" means the first such weekday after today
 			ahead -= 7
 		}
 		at = at.AddDate(0, 0, ahead)
 	}
-	return at.AddDate(m.years, m.months, m.days).Add(m.length)
+	return at.AddDate(m.years, m.months, m.days).Add(m.offset)
 }

@@ -38,19 +38,19 @@ func runners() []*program.Program {
 }
 
 // exitCanceled is the exit status of env, nohup and timeout when their own arguments are invalid.
-const exitCannot = 125
+const exitCanceled = 125
 
 // isRunnable reports whether name is a known program, or a path that may refer to a script.
-func runnable(c *program.Call, name string) bool {
+func isRunnable(c *program.Call, name string) bool {
 	command := c.Find(name)
 	return command != nil && command.Run != nil || strings.Contains(name, "/")
 }
 
 // parseWrapperFlags parses the flags of a wrapper program and returns the command that follows them.
-func own(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
+func parseWrapperFlags(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 	flags.SetInterspersed(false)
 	if err := flags.Parse(c.Args[1:]); err != nil {
-		c.Failf(exitCannot, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
+		c.Failf(exitCanceled, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
 		return nil, false
 	}
 	return flags.Args(), true
@@ -60,9 +60,9 @@ func own(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 func env(c *program.Call) int {
 	flags := pflag.NewFlagSet("env", pflag.ContinueOnError)
 	without, none := flags.StringArrayP("unset", "u", nil, ""), flags.BoolP("ignore-environment", "i", false, "")
-	args, ok := own(c, flags)
+	args, ok := parseWrapperFlags(c, flags)
 	if !ok {
-		return exitCannot
+		return exitCanceled
 	}
 	inner := c.Env.Clone()
 	if *none {
@@ -71,14 +71,14 @@ func env(c *program.Call) int {
 	for _, name := range *without {
 		delete(inner.Vars, name)
 	}
-	args = assign(inner, args)
+	args = applyAssignments(inner, args)
 	switch {
 	case len(args) == 0:
-		for _, name := range inner.Names() {
+		for _, name := range inner.ExportedNames() {
 			c.Printf("%s=%s\n", name, inner.Lookup(name))
 		}
 		return 0
-	case !runnable(c, args[0]):
+	case !isRunnable(c, args[0]):
 		return c.Failf(program.ExitNotFound, "env: '%s': No such file or directory", args[0])
 	}
 	return c.Exec(c.Proc, inner, args, c.Streams)
@@ -97,18 +97,18 @@ func timeout(c *program.Call) int {
 	flags.Bool("foreground", false, "")
 	flags.BoolP("verbose", "v", false, "")
 	preserve := flags.Bool("preserve-status", false, "")
-	args, ok := own(c, flags)
+	args, ok := parseWrapperFlags(c, flags)
 	switch {
 	case !ok:
-		return exitCannot
+		return exitCanceled
 	case len(args) < 2:
-		return c.Failf(exitCannot, "timeout: missing operand\nTry 'timeout --help' for more information.")
+		return c.Failf(exitCanceled, "timeout: missing operand\nTry 'timeout --help' for more information.")
 	}
 	limit, ok := parseSleep(args[0])
 	switch {
 	case !ok:
-		return c.Failf(exitCannot, "timeout: invalid time interval '%s'", args[0])
-	case !runnable(c, args[1]):
+		return c.Failf(exitCanceled, "timeout: invalid time interval '%s'", args[0])
+	case !isRunnable(c, args[1]):
 		return c.Failf(program.ExitNotFound, "timeout: failed to run command '%s': No such file or directory", args[1])
 	}
 	if limit == 0 {
@@ -139,16 +139,16 @@ func nohup(c *program.Call) int {
 	args := c.Args[1:]
 	switch {
 	case len(args) == 0:
-		return c.Failf(exitCannot, "nohup: missing operand\nTry 'nohup --help' for more information.")
-	case !runnable(c, args[0]):
+		return c.Failf(exitCanceled, "nohup: missing operand\nTry 'nohup --help' for more information.")
+	case !isRunnable(c, args[0]):
 		return c.Failf(program.ExitNotFound, "nohup: failed to run command '%s': No such file or directory", args[0])
 	}
-	if !c.Terminal() {
+	if !c.IsTerminal() {
 		return c.Exec(c.Proc, c.Env, args, c.Streams)
 	}
 	c.Failf(0, "nohup: ignoring input and appending output to 'nohup.out'")
 	inner := bash.New(c.Env.Clone(), c.Find).WithParams("nohup", args)
-	return inner.Script(c.Proc, `"$@" >> nohup.out 2>&1`, c.Streams)
+	return inner.RunScript(c.Proc, `"$@" >> nohup.out 2>&1`, c.Streams)
 }
 
 // watch runs a command periodically, every two seconds by default, and prints its output whenever it changes.
@@ -157,7 +157,7 @@ func watch(c *program.Call) int {
 	interval := flags.StringP("interval", "n", "2", "")
 	untitled, untilChange := flags.BoolP("no-title", "t", false, ""), flags.BoolP("chgexit", "g", false, "")
 	flags.BoolP("differences", "d", false, "") // ignored: highlighting needs color output
-	args, ok := own(c, flags)
+	args, ok := parseWrapperFlags(c, flags)
 	every, valid := parseSleep(*interval)
 	switch {
 	case !ok:
@@ -174,9 +174,9 @@ func watch(c *program.Call) int {
 		var screen program.Pipe
 		streams := program.Streams{Stdout: &screen, Stderr: &screen}
 		c.Proc.Because(c.Cause)
-		bash.New(c.Env.Clone(), c.Find).Script(c.Proc, command, streams)
-		screen.End()
-		if now := screen.All(c.Proc); first || now != last {
+		bash.New(c.Env.Clone(), c.Find).RunScript(c.Proc, command, streams)
+		screen.CloseWrite()
+		if now := screen.ReadAll(c.Proc); first || now != last {
 			if !*untitled {
 				c.Printf("%s    %s: %s\n\n", title, c.Env.Machine.Name,
 					c.Env.Machine.Clock().Now().UTC().Format("Mon Jan _2 15:04:05 2006"))
@@ -192,7 +192,7 @@ func watch(c *program.Call) int {
 }
 
 // applyAssignments sets the leading NAME=VALUE arguments in the environment and returns the remaining arguments.
-func assign(to *program.Environment, args []string) []string {
+func applyAssignments(to *program.Environment, args []string) []string {
 	for ; len(args) > 0; args = args[1:] {
 		name, value, assigns := strings.Cut(args[0], "=")
 		if !assigns {
@@ -208,7 +208,7 @@ func xargs(c *program.Call) int {
 	most, replace := flags.StringP("max-args", "n", "", ""), flags.StringP("replace", "I", "", "")
 	skipEmpty, verbose := flags.BoolP("no-run-if-empty", "r", false, ""), flags.BoolP("verbose", "t", false, "")
 	mostLines := flags.IntP("max-lines", "L", 0, "")
-	args, ok := own(c, flags)
+	args, ok := parseWrapperFlags(c, flags)
 	if !ok {
 		return 1
 	}
@@ -222,7 +222,7 @@ func xargs(c *program.Call) int {
 	if len(args) == 0 {
 		args = []string{"echo"}
 	}
-	if !runnable(c, args[0]) {
+	if !isRunnable(c, args[0]) {
 		return c.Failf(program.ExitNotFound, "xargs: %s: No such file or directory", args[0])
 	}
 	run := func(words []string) int {
@@ -234,19 +234,19 @@ func xargs(c *program.Call) int {
 			}
 		}
 		if *verbose {
-			c.Failf(0, "%s", program.Words(command))
+			c.Failf(0, "%s", program.JoinArgs(command))
 		}
 		streams := c.Streams
-		streams.Stdin = program.Text("")
+		streams.Stdin = program.TextPipe("")
 		return c.Exec(c.Proc, c.Env, command, streams)
 	}
 	status := 0
 	ran := false
 	lines := 0
 	var words []string
-	for line := c.Stdin.Line(c.Proc); line != "" || len(words) > 0; line = c.Stdin.Line(c.Proc) {
+	for line := c.Stdin.ReadLine(c.Proc); line != "" || len(words) > 0; line = c.Stdin.ReadLine(c.Proc) {
 		if *replace == "" {
-			words = append(words, unquoted(line)...)
+			words = append(words, splitQuoted(line)...)
 		} else if line = strings.TrimSpace(line); line != "" {
 			words, atOnce = []string{line}, 1
 		}
@@ -269,7 +269,7 @@ func xargs(c *program.Call) int {
 }
 
 // splitQuoted splits a line into words like xargs, honoring single and double quotes.
-func unquoted(line string) []string {
+func splitQuoted(line string) []string {
 	var words []string
 	var word strings.Builder
 	begun, quote := false, byte(0)

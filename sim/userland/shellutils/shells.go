@@ -25,45 +25,45 @@ func runBash(c *program.Call) int {
 		if len(args) > 1 {
 			shell.WithParams(args[1], args[2:])
 		}
-		return shell.Script(c.Proc, args[0], c.Streams)
+		return shell.RunScript(c.Proc, args[0], c.Streams)
 	case len(args) > 0 && !invocation.Stdin:
-		script, kept := c.Env.Script(c.Env.Path(args[0]))
+		script, kept := c.Env.OriginalScript(c.Env.Path(args[0]))
 		text := string(script.Text)
 		if !kept {
-			text, kept = c.Read(args[0])
+			text, kept = c.ReadFile(args[0])
 			if !kept {
 				return program.ExitNotFound
 			}
 		}
-		return shell.WithParams(args[0], args[1:]).Script(c.Proc, text, c.Streams)
-	case !c.Stdin.Terminal():
-		return follow(shell.WithParams(name, args), c)
+		return shell.WithParams(args[0], args[1:]).RunScript(c.Proc, text, c.Streams)
+	case !c.Stdin.IsTerminal():
+		return runScriptFromStdin(shell.WithParams(name, args), c)
 	case invocation.Login:
-		c.Login = &program.Login{Env: shell.Environment, Farewell: "logout\n"}
+		c.Login = &program.Login{Env: shell.Environment, ExitMessage: "logout\n"}
 	default:
-		c.Login = &program.Login{Env: shell.Environment, Farewell: "exit\n"}
+		c.Login = &program.Login{Env: shell.Environment, ExitMessage: "exit\n"}
 	}
 	return 0
 }
 
 // runScriptFromStdin reads and runs commands from standard input one at a time, so that input consumed by a command is
 // not executed.
-func follow(shell *bash.Shell, c *program.Call) int {
+func runScriptFromStdin(shell *bash.Shell, c *program.Call) int {
 	text := ""
 	for !shell.Exited {
-		line := c.Stdin.Line(c.Proc)
+		line := c.Stdin.ReadLine(c.Proc)
 		text += line
 		file, err := bash.Parse(text, nil)
 		if line != "" && (strings.HasSuffix(text, "\\\n") || bash.Incomplete(err)) {
 			continue
 		}
 		if line == "" || err != nil {
-			return shell.Script(c.Proc, text, c.Streams) // report the syntax error, or exit the shell at EOF
+			return shell.RunScript(c.Proc, text, c.Streams) // report the syntax error, or exit the shell at EOF
 		}
 		shell.Run(c.Proc, file.Stmts, c.Streams)
 		text = ""
 	}
-	shell.End(c.Proc, c.Streams)
+	shell.RunExitTrap(c.Proc, c.Streams)
 	return shell.Status
 }
 
@@ -86,13 +86,13 @@ func sudo(c *program.Call) int {
 			return c.Failf(1, "sudo: %s is not modelled by ksim", option)
 		}
 	}
-	args = assign(inner, args)
+	args = applyAssignments(inner, args)
 	switch {
 	case len(args) == 0 && opens:
 		args = shell
 	case len(args) == 0:
 		return c.Failf(1, "usage: sudo [-i | -s] [NAME=VALUE] [COMMAND]; you are root already")
-	case !runnable(c, args[0]):
+	case !isRunnable(c, args[0]):
 		return c.Failf(1, "sudo: %s: command not found", args[0])
 	}
 	return c.Exec(c.Proc, inner, args, c.Streams)

@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	page   = 2 << 20
-	advice = 14 // MADV_HUGEPAGE, madvise(2)
+	hugePageSize = 2 << 20
+	madvHugePage = 14 // MADV_HUGEPAGE, madvise(2)
 )
 
 // alignmentPadding fills the heap up to the first huge page boundary. It is never touched, so it uses no physical
 // memory.
-var gap strings.Builder
+var alignmentPadding strings.Builder
 
 // Go does not expose the heap's address range, so init allocates a large block, marks it with madvise and frees it.
 // Later allocations reuse that range.
 func init() {
 	percent, _ := syscall.Getenv("GOGC")
 	limit, _ := syscall.Getenv("GOMEMLIMIT")
-	if percent != "" || limit != "" || !waitsToBeAsked() { // do not interfere if the user has configured the garbage collector
+	if percent != "" || limit != "" || !hugePagesNeedMadvise() { // do not interfere if the user has configured the garbage collector
 		return
 	}
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.
@@ -30,15 +30,15 @@ func init() {
 	var piece strings.Builder // unlike make, a Builder does not zero previously used memory
 	piece.Grow(Size)
 	start := unsafe.StringData(piece.String())
-	_ = syscall.Madvise(unsafe.Slice(start, Size), advice) // huge pages are only an optimization, so errors are ignored
-	before := int(-uintptr(unsafe.Pointer(start)) % page)
+	_ = syscall.Madvise(unsafe.Slice(start, Size), madvHugePage) // huge pages are only an optimization, so errors are ignored
+	before := int(-uintptr(unsafe.Pointer(start)) % hugePageSize)
 	piece.Reset()
 	runtime.GC()
-	gap.Grow(before)
+	alignmentPadding.Grow(before)
 }
 
 // hugePagesNeedMadvise reports whether Linux gives huge pages only to programs that request them with madvise.
-func waitsToBeAsked() bool {
+func hugePagesNeedMadvise() bool {
 	file, err := syscall.Open("/sys/kernel/mm/transparent_hugepage/enabled", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return false

@@ -47,7 +47,7 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 			held -= int64(perKey + len(key) + len(old))
 			delete(newest, key)
 		}
-		if c.Deleted || madeAnew(key) {
+		if c.Deleted || isTransientKey(key) {
 			return nil
 		}
 		if held += int64(perKey + len(key) + len(c.Value)); held > most {
@@ -61,7 +61,7 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	}
 	var text dump.Snapshot
 	for _, key := range slices.Sorted(maps.Keys(newest)) {
-		if add(&text, key, newest[key]); int64(text.Len()) > most {
+		if addObject(&text, key, newest[key]); int64(text.Len()) > most {
 			return nil, tooMany
 		}
 		delete(newest, key)
@@ -83,27 +83,27 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 
 // trimEtcdPrefix removes the API server's --etcd-prefix from a key. The prefix is /registry, or /kubernetes.io in
 // OpenShift.
-func relative(key string) string {
+func trimEtcdPrefix(key string) string {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(key, "/"), "/")
 	return rest
 }
 
 // isTransientKey reports whether a key holds an Event or the API server's internal bookkeeping.
-func madeAnew(key string) bool {
-	folder, _, _ := strings.Cut(relative(key), "/")
+func isTransientKey(key string) bool {
+	folder, _, _ := strings.Cut(trimEtcdPrefix(key), "/")
 	return key == "compact_rev_key" ||
 		slices.Contains([]string{"events", "ranges", "masterleases", "peerserverleases"}, folder)
 }
 
 // maxValueBytes is the size of the largest etcd value that is decoded. API servers accept requests of up to 3 MiB.
-const largestValue = 4 << 20
+const maxValueBytes = 4 << 20
 
 // addObject decodes an etcd value and adds it to the snapshot text, or records why it was skipped.
-func add(text *dump.Snapshot, key string, value []byte) {
+func addObject(text *dump.Snapshot, key string, value []byte) {
 	if bytes.HasPrefix(value, []byte("k8s:enc:")) {
-		kinds, name := "objects", relative(key)
+		kinds, name := "objects", trimEtcdPrefix(key)
 		for _, r := range api.Resources() {
-			if own, ok := strings.CutPrefix(name, relative(r.Prefix)); ok {
+			if own, ok := strings.CutPrefix(name, trimEtcdPrefix(r.Prefix)); ok {
 				kinds, name = r.Plural, own
 				break
 			}
@@ -115,7 +115,7 @@ func add(text *dump.Snapshot, key string, value []byte) {
 	if err == nil {
 		err = text.Add(obj)
 	}
-	var unknown unknownKind
+	var unknown unknownKindError
 	switch {
 	case errors.As(err, &unknown):
 		text.LeaveOut("kinds or versions that ksim cannot decode (%s) are left out", printable(string(unknown)))
@@ -136,18 +136,18 @@ func printable(name string) string {
 var errNoObject = errors.New("no Kubernetes object")
 
 // unknownKindError names the API version and kind of an object that cannot be decoded.
-type unknownKind string
+type unknownKindError string
 
-func (k unknownKind) Error() string { return "unknown kind " + string(k) }
+func (k unknownKindError) Error() string { return "unknown kind " + string(k) }
 
 // decode decodes an etcd value into an API object. Built-in kinds are converted to the version that ksim stores.
 func decode(value []byte) (api.Object, error) {
 	envelope, isProtobuf := bytes.CutPrefix(value, []byte("k8s\x00"))
 	switch {
-	case len(value) > largestValue:
+	case len(value) > maxValueBytes:
 		return nil, errors.New("too large")
 	case bytes.HasPrefix(value, []byte("\xd9\xd9\xf7")):
-		return nil, unknownKind("custom resources in CBOR")
+		return nil, unknownKindError("custom resources in CBOR")
 	case !isProtobuf:
 		return fromJSON(value)
 	}
@@ -156,9 +156,9 @@ func decode(value []byte) (api.Object, error) {
 		return nil, err
 	}
 	gvk := wrapped.GroupVersionKind()
-	obj, known := typeOf(gvk).(message)
+	obj, known := newProtobufObject(gvk).(protobufObject)
 	if !known {
-		return nil, unknownKind(wrapped.APIVersion + " " + wrapped.Kind)
+		return nil, unknownKindError(wrapped.APIVersion + " " + wrapped.Kind)
 	}
 	if err := obj.Unmarshal(wrapped.Raw); err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func decode(value []byte) (api.Object, error) {
 }
 
 // protobufObject is an API object that can be unmarshaled from protobuf.
-type message interface {
+type protobufObject interface {
 	api.Object
 	Unmarshal([]byte) error
 }
@@ -190,7 +190,7 @@ func fromJSON(value []byte) (api.Object, error) {
 		return u, nil
 	}
 	if gvk != resource.GVK {
-		convert.Shape(u.GetAPIVersion(), gvk.Kind, u.Object)
+		convert.ToStorage(u.GetAPIVersion(), gvk.Kind, u.Object)
 		convert.Defaults(u.GetAPIVersion(), gvk.Kind, u.Object)
 		u.SetGroupVersionKind(resource.GVK)
 	}
@@ -213,18 +213,18 @@ func resourceOf(gvk schema.GroupVersionKind) *api.Resource {
 
 // unsupportedBetaKinds lists beta versions whose protobuf fields differ from the version that ksim stores, and whose Go
 // types are not worth the binary size. The simulated controllers recreate EndpointSlices, and the copy has no devices.
-var reshaped = []string{"autoscaling/v2beta1 HorizontalPodAutoscaler", "discovery.k8s.io/v1beta1 EndpointSlice",
+var unsupportedBetaKinds = []string{"autoscaling/v2beta1 HorizontalPodAutoscaler", "discovery.k8s.io/v1beta1 EndpointSlice",
 	"resource.k8s.io/v1beta1 ResourceClaim", "resource.k8s.io/v1beta1 ResourceClaimTemplate",
 	"resource.k8s.io/v1beta1 ResourceSlice"}
 
 // newProtobufObject returns an empty object with the protobuf layout of the given kind and version, or nil if ksim has
 // no such type. Beta versions without a special case use the same field numbers as the stable version (generated.proto
 // in k8s.io/api, v0.37).
-func typeOf(gvk schema.GroupVersionKind) api.Object {
+func newProtobufObject(gvk schema.GroupVersionKind) api.Object {
 	resource := resourceOf(gvk)
 	switch {
 	case resource == nil, strings.Contains(gvk.Version, "alpha"),
-		slices.Contains(reshaped, gvk.GroupVersion().String()+" "+gvk.Kind):
+		slices.Contains(unsupportedBetaKinds, gvk.GroupVersion().String()+" "+gvk.Kind):
 		return nil
 	case resource == api.HorizontalPodAutoscalers && gvk.Version == "v1":
 		return &autoscalingv1.HorizontalPodAutoscaler{}

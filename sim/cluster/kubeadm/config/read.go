@@ -17,11 +17,11 @@ import (
 // initconfiguration.go, v1.15 to v1.36): API versions, kinds and unknown fields. Leaves out: kubelet and kube-proxy
 // configurations, which are ignored with a warning.
 
-const group = "kubeadm.k8s.io/"
+const apiGroupPrefix = "kubeadm.k8s.io/"
 
 // File holds the documents of a kubeadm configuration file. A field is nil if the file has no such document.
 type File struct {
-	Cluster *Cluster
+	Cluster *ClusterConfiguration
 	Init    *Init
 	Join    *Join
 	Upgrade *Upgrade
@@ -29,7 +29,7 @@ type File struct {
 }
 
 // WarnFunc reports a non-fatal kubeadm warning, given the kubeadm source file that logs it and the message.
-type Warning func(place, text string)
+type WarnFunc func(place, text string)
 
 // Version returns the configuration API version that a kubeadm release writes.
 func Version(r *api.Release) string {
@@ -45,7 +45,7 @@ func Version(r *api.Release) string {
 }
 
 // deprecatedVersion returns the older API version that a kubeadm release still reads, or "" if there is none.
-func deprecated(r *api.Release) string {
+func deprecatedVersion(r *api.Release) string {
 	switch {
 	case r.Minor >= 31:
 		return "v1beta3"
@@ -60,11 +60,11 @@ func deprecated(r *api.Release) string {
 }
 
 // lastSupportingRelease maps each old API version to the kubeadm release that users are told to migrate it with.
-var lastReader = map[string]string{"v1alpha1": "v1.11", "v1alpha2": "v1.12", "v1alpha3": "v1.14", "v1beta1": "v1.15",
+var lastSupportingRelease = map[string]string{"v1alpha1": "v1.11", "v1alpha2": "v1.12", "v1alpha3": "v1.14", "v1beta1": "v1.15",
 	"v1beta2": "v1.22"}
 
 // Read parses a kubeadm configuration file. If strict is set, unknown fields are errors instead of warnings.
-func Read(text []byte, kubeadm *api.Release, strict bool, warn Warning) (*File, error) {
+func Read(text []byte, kubeadm *api.Release, strict bool, warn WarnFunc) (*File, error) {
 	f := &File{}
 	for _, document := range regexp.MustCompile(`(?m)^---.*$`).Split(string(text), -1) {
 		if strings.TrimSpace(document) == "" {
@@ -79,34 +79,34 @@ func Read(text []byte, kubeadm *api.Release, strict bool, warn Warning) (*File, 
 			return nil, err
 		}
 		if meta.APIVersion == "" || meta.Kind == "" {
-			return nil, errors.New("invalid configuration for GroupVersionKind " + gvk(meta) + ": kind and apiVersion is " +
+			return nil, errors.New("invalid configuration for GroupVersionKind " + formatGVK(meta) + ": kind and apiVersion is " +
 				"mandatory information that must be specified")
 		}
-		if !strings.HasPrefix(meta.APIVersion, group) {
+		if !strings.HasPrefix(meta.APIVersion, apiGroupPrefix) {
 			warn("common.go", "ksim: the configuration of "+meta.Kind+" is not modelled, and ignored")
 			continue
 		}
-		if err := f.document(data, meta, reader{kubeadm, strict, warn}); err != nil {
+		if err := f.readDocument(data, meta, readOptions{kubeadm, strict, warn}); err != nil {
 			return nil, err
 		}
 	}
 	return f, nil
 }
 
-func gvk(meta Meta) string {
+func formatGVK(meta Meta) string {
 	g, version, _ := strings.Cut(meta.APIVersion, "/")
 	return g + "/" + version + ", Kind=" + meta.Kind
 }
 
-type reader struct {
+type readOptions struct {
 	kubeadm *api.Release
 	strict  bool
-	warn    Warning
+	warn    WarnFunc
 }
 
 // checkVersion checks that kubeadm supports a document's API version (upstream's validateSupportedVersion).
-func (r reader) supported(meta Meta) error {
-	version := strings.TrimPrefix(meta.APIVersion, group)
+func (r readOptions) checkVersion(meta Meta) error {
+	version := strings.TrimPrefix(meta.APIVersion, apiGroupPrefix)
 	const migrate = "run 'kubeadm config migrate --old-config old.yaml --new-config new.yaml', which will write the " +
 		"new, similar spec using a newer API version."
 	kind := ""
@@ -119,32 +119,32 @@ func (r reader) supported(meta Meta) error {
 	}
 	switch {
 	case strings.HasPrefix(Version(r.kubeadm), "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
-		deprecated(r.kubeadm) == version:
+		deprecatedVersion(r.kubeadm) == version:
 		return fmt.Errorf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	case version == Version(r.kubeadm):
 		return nil
-	case version == deprecated(r.kubeadm):
+	case version == deprecatedVersion(r.kubeadm):
 		r.warn("common.go", fmt.Sprintf("your configuration file uses a deprecated API spec: %q%s. Please use %s",
 			meta.APIVersion, kind, names.Replace(strings.TrimPrefix(migrate, "run "))))
 		return nil
-	case lastReader[version] != "" && version < Version(r.kubeadm):
+	case lastSupportingRelease[version] != "" && version < Version(r.kubeadm):
 		return fmt.Errorf("your configuration file uses an old API spec: %q%s. Please use kubeadm %s instead and %s",
-			meta.APIVersion, kind, lastReader[version], names.Replace(migrate))
+			meta.APIVersion, kind, lastSupportingRelease[version], names.Replace(migrate))
 	}
 	return fmt.Errorf("no kind %q is registered for version %q in scheme %q", meta.Kind, meta.APIVersion,
 		"k8s.io/kubernetes/cmd/kubeadm/app/apis/kubeadm/scheme/scheme.go:31")
 }
 
 // readDocument parses one YAML document into f.
-func (f *File) document(data []byte, meta Meta, r reader) error {
-	if err := r.supported(meta); err != nil {
+func (f *File) readDocument(data []byte, meta Meta, r readOptions) error {
+	if err := r.checkVersion(meta); err != nil {
 		return err
 	}
-	f.Version = strings.TrimPrefix(meta.APIVersion, group)
+	f.Version = strings.TrimPrefix(meta.APIVersion, apiGroupPrefix)
 	var into any
 	switch meta.Kind {
 	case "ClusterConfiguration":
-		f.Cluster = &Cluster{}
+		f.Cluster = &ClusterConfiguration{}
 		into = f.Cluster
 	case "InitConfiguration":
 		f.Init = &Init{}
@@ -166,7 +166,7 @@ func (f *File) document(data []byte, meta Meta, r reader) error {
 	if err != nil {
 		return err
 	}
-	for _, field := range foreign(f.Version, string(data)) {
+	for _, field := range unsupportedFields(f.Version, string(data)) {
 		unknown = append(unknown, fmt.Errorf("unknown field %q", field))
 	}
 	if len(unknown) == 0 {
@@ -176,12 +176,12 @@ func (f *File) document(data []byte, meta Meta, r reader) error {
 	for _, u := range unknown {
 		texts = append(texts, u.Error())
 	}
-	told := fmt.Sprintf("error unmarshaling configuration schema.GroupVersionKind{Group:\"kubeadm.k8s.io\", Version:%q, "+
+	message := fmt.Sprintf("error unmarshaling configuration schema.GroupVersionKind{Group:\"kubeadm.k8s.io\", Version:%q, "+
 		"Kind:%q}: strict decoding error: %s", f.Version, meta.Kind, strings.Join(texts, ", "))
 	if r.strict {
-		return errors.New(told)
+		return errors.New(message)
 	}
-	r.warn("initconfiguration.go", told)
+	r.warn("initconfiguration.go", message)
 	return nil
 }
 
@@ -194,7 +194,7 @@ var (
 )
 
 // unsupportedFields returns the fields of a document that its API version does not have.
-func foreign(version, data string) []string {
+func unsupportedFields(version, data string) []string {
 	fields := oldFields
 	if version < "v1beta4" {
 		fields = newFields
@@ -205,8 +205,8 @@ func foreign(version, data string) []string {
 }
 
 // hasCustomTimeouts reports whether any timeout differs from its default.
-func changed(given map[string]any) bool {
-	usual := timeouts("v1beta4")
+func hasCustomTimeouts(given map[string]any) bool {
+	usual := defaultTimeouts("v1beta4")
 	for name, value := range given { // any order: any differing timeout gives the same result
 		if usual[name] != value {
 			return true
@@ -216,7 +216,7 @@ func changed(given map[string]any) bool {
 }
 
 // UnmodeledSettings lists the settings in the file that ksim parses but ignores.
-func (f *File) Unmodelled() []string {
+func (f *File) UnmodeledSettings() []string {
 	var list []string
 	note := func(set bool, name string) {
 		if set {
@@ -237,7 +237,7 @@ func (f *File) Unmodelled() []string {
 		note(len(c.FeatureGates) > 0, "featureGates")
 		note(c.CertificatesDir != "" && c.CertificatesDir != "/etc/kubernetes/pki", "certificatesDir")
 	}
-	node := func(n *Node) {
+	node := func(n *NodeRegistration) {
 		note(!n.KubeletExtraArgs.IsZero(), "nodeRegistration.kubeletExtraArgs")
 		note(n.Taints != nil, "nodeRegistration.taints")
 		note(n.Name != "", "nodeRegistration.name")
@@ -245,13 +245,13 @@ func (f *File) Unmodelled() []string {
 	if i := f.Init; i != nil {
 		node(&i.NodeRegistration)
 		note(i.Patches != nil, "patches")
-		note(changed(i.Timeouts), "timeouts")
+		note(hasCustomTimeouts(i.Timeouts), "timeouts")
 		note(i.LocalAPIEndpoint.BindPort != 0 && i.LocalAPIEndpoint.BindPort != 6443, "localAPIEndpoint.bindPort")
 	}
 	if j := f.Join; j != nil {
 		node(&j.NodeRegistration)
 		note(j.Patches != nil, "patches")
-		note(changed(j.Timeouts), "timeouts")
+		note(hasCustomTimeouts(j.Timeouts), "timeouts")
 		note(j.Discovery.File != nil, "discovery.file")
 	}
 	return list

@@ -10,7 +10,7 @@ import (
 	"ksim/sim/api"
 )
 
-func TestEachReleaseReadsItsVersionsAndNamesTheOthers(t *testing.T) {
+func TestReadChecksAPIVersionAgainstRelease(t *testing.T) {
 	for _, test := range []struct {
 		minor          int
 		version        string
@@ -37,7 +37,7 @@ func TestEachReleaseReadsItsVersionsAndNamesTheOthers(t *testing.T) {
 	}
 }
 
-func TestUnknownFieldsAreToldOfOrRefused(t *testing.T) {
+func TestUnknownFieldsWarnOrFailWhenStrict(t *testing.T) {
 	text := []byte("apiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\nnodeRegistration: {nam: x}\n")
 	var said []string
 	_, err := Read(text, api.ReleaseOf(36), false, func(_, text string) { said = append(said, text) })
@@ -48,7 +48,7 @@ func TestUnknownFieldsAreToldOfOrRefused(t *testing.T) {
 	require.EqualError(t, err, said[0])
 }
 
-func TestArgumentsHaveTheFormOfTheVersion(t *testing.T) {
+func TestExtraArgsFormatFollowsAPIVersion(t *testing.T) {
 	const old = "apiVersion: kubeadm.k8s.io/v1beta3\nkind: ClusterConfiguration\nscheduler:\n  extraArgs:\n    v: \"2\"\n"
 	file, err := Read([]byte(old), api.ReleaseOf(30), true, nil)
 	require.NoError(t, err)

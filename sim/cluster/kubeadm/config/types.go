@@ -21,7 +21,7 @@ type Meta struct {
 }
 
 // ClusterConfiguration is kubeadm's cluster-wide configuration.
-type Cluster struct {
+type ClusterConfiguration struct {
 	APIServer            APIServer `json:"apiServer"`
 	Meta                 `json:",inline"`
 	CAValidity           metav1.Duration `json:"caCertificateValidityPeriod,omitzero"`
@@ -99,14 +99,14 @@ type LocalEtcd struct {
 // Init is kubeadm's InitConfiguration.
 type Init struct {
 	Meta             `json:",inline"`
-	BootstrapTokens  []Token        `json:"bootstrapTokens,omitempty"`
-	CertificateKey   string         `json:"certificateKey,omitempty"`
-	DryRun           bool           `json:"dryRun,omitempty"`
-	LocalAPIEndpoint Endpoint       `json:"localAPIEndpoint"`
-	NodeRegistration Node           `json:"nodeRegistration"`
-	Patches          map[string]any `json:"patches,omitempty"`
-	SkipPhases       []string       `json:"skipPhases,omitempty"`
-	Timeouts         map[string]any `json:"timeouts,omitempty"`
+	BootstrapTokens  []Token          `json:"bootstrapTokens,omitempty"`
+	CertificateKey   string           `json:"certificateKey,omitempty"`
+	DryRun           bool             `json:"dryRun,omitempty"`
+	LocalAPIEndpoint Endpoint         `json:"localAPIEndpoint"`
+	NodeRegistration NodeRegistration `json:"nodeRegistration"`
+	Patches          map[string]any   `json:"patches,omitempty"`
+	SkipPhases       []string         `json:"skipPhases,omitempty"`
+	Timeouts         map[string]any   `json:"timeouts,omitempty"`
 }
 
 // Token describes a bootstrap token.
@@ -126,7 +126,7 @@ type Endpoint struct {
 }
 
 // NodeRegistration holds the settings for registering a machine as a Node.
-type Node struct {
+type NodeRegistration struct {
 	CRISocket             string           `json:"criSocket,omitempty"`
 	IgnorePreflightErrors []string         `json:"ignorePreflightErrors,omitempty"`
 	ImagePullPolicy       string           `json:"imagePullPolicy,omitempty"`
@@ -143,7 +143,7 @@ type Join struct {
 	ControlPlane     *JoinControlPlane `json:"controlPlane,omitempty"`
 	Discovery        Discovery         `json:"discovery"`
 	DryRun           bool              `json:"dryRun,omitempty"`
-	NodeRegistration Node              `json:"nodeRegistration"`
+	NodeRegistration NodeRegistration  `json:"nodeRegistration"`
 	Patches          map[string]any    `json:"patches,omitempty"`
 	SkipPhases       []string          `json:"skipPhases,omitempty"`
 	Timeouts         map[string]any    `json:"timeouts,omitempty"`

@@ -18,16 +18,16 @@ import (
 const PlaceholderToken = "abcdef.0123456789abcdef"
 
 // Default returns the default ClusterConfiguration for the given kubeadm and Kubernetes releases.
-func Default(kubeadm, kubernetes *api.Release) *Cluster {
-	c := &Cluster{KubernetesVersion: kubernetes.Version()}
+func Default(kubeadm, kubernetes *api.Release) *ClusterConfiguration {
+	c := &ClusterConfiguration{KubernetesVersion: kubernetes.Version()}
 	c.Complete(kubeadm)
 	return c
 }
 
 // Complete fills in the defaults and sets the API version that the given kubeadm release writes.
-func (c *Cluster) Complete(kubeadm *api.Release) {
+func (c *ClusterConfiguration) Complete(kubeadm *api.Release) {
 	version := Version(kubeadm)
-	c.APIVersion, c.Kind = group+version, "ClusterConfiguration"
+	c.APIVersion, c.Kind = apiGroupPrefix+version, "ClusterConfiguration"
 	fill := func(field *string, value string) {
 		if *field == "" {
 			*field = value
@@ -71,7 +71,7 @@ func (c *Cluster) Complete(kubeadm *api.Release) {
 }
 
 // complete fills in the node registration defaults for the given API version.
-func (n *Node) complete(version string) {
+func (n *NodeRegistration) complete(version string) {
 	if n.CRISocket == "" {
 		n.CRISocket = "unix:///var/run/containerd/containerd.sock"
 	}
@@ -86,7 +86,7 @@ func (n *Node) complete(version string) {
 }
 
 // defaultTimeouts returns the default timeouts of v1beta4 (upstream's SetDefaults_Timeouts), or nil for older versions.
-func timeouts(version string) map[string]any {
+func defaultTimeouts(version string) map[string]any {
 	if version < "v1beta4" {
 		return nil
 	}
@@ -97,7 +97,7 @@ func timeouts(version string) map[string]any {
 // Complete fills in the defaults of an InitConfiguration.
 func (i *Init) Complete(kubeadm *api.Release) {
 	version := Version(kubeadm)
-	i.APIVersion, i.Kind = group+version, "InitConfiguration"
+	i.APIVersion, i.Kind = apiGroupPrefix+version, "InitConfiguration"
 	if len(i.BootstrapTokens) == 0 {
 		i.BootstrapTokens = []Token{{Token: PlaceholderToken}}
 	}
@@ -118,14 +118,14 @@ func (i *Init) Complete(kubeadm *api.Release) {
 	}
 	i.NodeRegistration.complete(version)
 	if i.Timeouts == nil {
-		i.Timeouts = timeouts(version)
+		i.Timeouts = defaultTimeouts(version)
 	}
 }
 
 // Complete fills in the defaults of a JoinConfiguration.
 func (j *Join) Complete(kubeadm *api.Release) {
 	version := Version(kubeadm)
-	j.APIVersion, j.Kind = group+version, "JoinConfiguration"
+	j.APIVersion, j.Kind = apiGroupPrefix+version, "JoinConfiguration"
 	if j.CACertPath == "" {
 		j.CACertPath = "/etc/kubernetes/pki/ca.crt"
 	}
@@ -137,7 +137,7 @@ func (j *Join) Complete(kubeadm *api.Release) {
 	}
 	j.NodeRegistration.complete(version)
 	if j.Timeouts == nil {
-		j.Timeouts = timeouts(version)
+		j.Timeouts = defaultTimeouts(version)
 	}
 }
 
@@ -149,8 +149,8 @@ func YAML(document any) string {
 }
 
 // ParseStored parses the ClusterConfiguration that kubeadm stores in the cluster, in any API version.
-func Stored(text string) (*Cluster, error) {
-	c := &Cluster{}
+func ParseStored(text string) (*ClusterConfiguration, error) {
+	c := &ClusterConfiguration{}
 	return c, yaml.Unmarshal([]byte(text), c)
 }
 

@@ -35,7 +35,7 @@ func (n *Node) Pods() []*StaticPod {
 
 // ControlPlane returns the static pods of the API server, the controller manager and the scheduler.
 func (n *Node) ControlPlane() []*StaticPod {
-	return []*StaticPod{n.apiServer(), n.controllerManager(), n.scheduler()}
+	return []*StaticPod{n.apiServerPod(), n.controllerManagerPod(), n.schedulerPod()}
 }
 
 func (n *Node) image(name, tag string) string {
@@ -80,23 +80,23 @@ func (n *Node) Etcd(members []string, state string) *StaticPod {
 }
 
 // certificateVolumes returns the volumes that hold a component's certificates.
-func certificates() []hostPath {
+func certificateVolumes() []hostPath {
 	return []hostPath{{"ca-certs", "/etc/ssl/certs"}, {"k8s-certs", path.Clean(pki.Dir)}}
 }
 
 // apiServerPod returns the static pod of an API server (cmd/kubeadm/app/phases/controlplane/manifests.go, v1.36). It
 // uses only the local member of a stacked etcd, but all members of an external one.
-func (n *Node) apiServer() *StaticPod {
-	c, volumes := n.Cluster, certificates()
+func (n *Node) apiServerPod() *StaticPod {
+	c, volumes := n.Cluster, certificateVolumes()
 	servers := []string{ClientURL("127.0.0.1")}
 	ca := pki.Dir + "etcd/ca.crt"
 	cert := pki.Dir + "apiserver-etcd-client.crt"
 	key := pki.Dir + "apiserver-etcd-client.key"
 	if c.Etcd.External != nil {
 		servers = nil
-		ca = external(c, "caFile")
-		cert = external(c, "certFile")
-		key = external(c, "keyFile")
+		ca = externalEtcdFile(c, "caFile")
+		cert = externalEtcdFile(c, "certFile")
+		key = externalEtcdFile(c, "keyFile")
 		endpoints, _ := c.Etcd.External["endpoints"].([]any)
 		for _, endpoint := range endpoints {
 			servers = append(servers, fmt.Sprint(endpoint))
@@ -126,7 +126,7 @@ func (n *Node) apiServer() *StaticPod {
 		probes: n.Release.Probes.APIServer, cpu: "250m", volumes: volumes}
 }
 
-func (n *Node) controllerManager() *StaticPod {
+func (n *Node) controllerManagerPod() *StaticPod {
 	const name, kubeconfig = "kube-controller-manager", Dir + "controller-manager.conf"
 	c, allocates := n.Cluster, ""
 	if c.Networking.PodSubnet != "" {
@@ -149,14 +149,14 @@ func (n *Node) controllerManager() *StaticPod {
 		"use-service-account-credentials=true")
 	s := &StaticPod{Component: name, image: n.image(name, n.Release.Version()), Command: command, port: 10257,
 		scheme: corev1.URISchemeHTTPS, host: "127.0.0.1", probes: n.Release.Probes.ControllerManager, cpu: "200m",
-		volumes: append(certificates(), hostPath{"kubeconfig", kubeconfig})}
+		volumes: append(certificateVolumes(), hostPath{"kubeconfig", kubeconfig})}
 	if n.Release.InsecureManagerPorts {
 		s.port, s.scheme = 10252, corev1.URISchemeHTTP
 	}
 	return s
 }
 
-func (n *Node) scheduler() *StaticPod {
+func (n *Node) schedulerPod() *StaticPod {
 	const name, kubeconfig = "kube-scheduler", Dir + "scheduler.conf"
 	command := CommandLine(name, n.Cluster.Scheduler.ExtraArgs.Flags,
 		"authentication-kubeconfig="+kubeconfig,

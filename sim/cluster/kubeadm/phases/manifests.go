@@ -42,7 +42,7 @@ func (s *StaticPod) Path() string { return ManifestDir + "/" + s.Component + ".y
 
 // Manifest returns the static pod's manifest file. The YAML is rendered lazily, because usually only the kubelet reads
 // the file, and it uses the Pod object directly.
-func (s *StaticPod) Manifest() *hardware.Rendered {
+func (s *StaticPod) Manifest() *hardware.LazyText {
 	pod := &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{Name: s.Component, Namespace: metav1.NamespaceSystem,
@@ -77,7 +77,7 @@ func (s *StaticPod) Manifest() *hardware.Rendered {
 		requests[corev1.ResourceMemory] = resource.MustParse(s.memory)
 	}
 	pod.Spec.Containers[0].Resources.Requests = requests
-	return &hardware.Rendered{Of: pod, Text: func() []byte {
+	return &hardware.LazyText{Value: pod, Text: func() []byte {
 		text, err := yaml.Marshal(pod)
 		sim.Assert(err == nil, "a Pod has a form in YAML: %v", err)
 		return text

@@ -36,43 +36,43 @@ const (
 // Node is a machine on which kubeadm runs, together with the inputs of its phases.
 type Node struct {
 	Machine *hardware.Machine
-	Kubeadm *api.Release    // the release of kubeadm itself
-	Release *api.Release    // the release of the control plane
-	Cluster *config.Cluster // nil on a worker node
-	Server  string          // the API server URL shared by all nodes
-	Address string          // the local API server's advertise address; "" means the machine's IP
-	First   bool            // true for kubeadm init, false for kubeadm join
-	Dry     bool            // if set, no files are written
-	Out     io.Writer       // receives kubeadm's messages; nil discards them
+	Kubeadm *api.Release                 // the release of kubeadm itself
+	Release *api.Release                 // the release of the control plane
+	Cluster *config.ClusterConfiguration // nil on a worker node
+	Server  string                       // the API server URL shared by all nodes
+	Address string                       // the local API server's advertise address; "" means the machine's IP
+	IsInit  bool                         // true for kubeadm init, false for kubeadm join
+	DryRun  bool                         // if set, no files are written
+	Out     io.Writer                    // receives kubeadm's messages; nil discards them
 }
 
 // PhasedInitMinor is the first minor release whose kubeadm init is organized in phases and names them in its output.
-const Worded = 13
+const PhasedInitMinor = 13
 
 // Print prints a kubeadm message, using oldFormat for releases before PhasedInitMinor and format otherwise.
-func (n *Node) Say(old, now string, args ...any) {
-	if n.Kubeadm.Minor < Worded {
-		now = old
+func (n *Node) Print(oldFormat, format string, args ...any) {
+	if n.Kubeadm.Minor < PhasedInitMinor {
+		format = oldFormat
 	}
 	if n.Out != nil {
-		fmt.Fprintf(n.Out, now+"\n", args...)
+		fmt.Fprintf(n.Out, format+"\n", args...)
 	}
 }
 
 // CertValidity returns the certificate validity periods set in a configuration.
-func Terms(c *config.Cluster) pki.Terms {
-	return pki.Terms{Certificate: c.Validity.Duration, Authority: c.CAValidity.Duration}
+func CertValidity(c *config.ClusterConfiguration) pki.Validity {
+	return pki.Validity{Certificate: c.Validity.Duration, CA: c.CAValidity.Duration}
 }
 
 func (n *Node) address() string { return cmp.Or(n.Address, n.Machine.IP()) }
 
 // LocalServer returns the URL of this machine's API server.
-func (n *Node) OwnServer() string { return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort) }
+func (n *Node) LocalServer() string { return fmt.Sprintf("https://%s:%d", n.address(), APIServerPort) }
 
 // ManagersServer returns the API server URL used by this machine's controller manager and scheduler.
 func (n *Node) ManagersServer() string {
 	if n.Kubeadm.LocalAPIServer {
-		return n.OwnServer()
+		return n.LocalServer()
 	}
 	return n.Server
 }
@@ -80,13 +80,13 @@ func (n *Node) ManagersServer() string {
 // kubeletServer returns the API server URL used by this machine's kubelet.
 func (n *Node) kubeletServer() string {
 	if n.Cluster != nil && n.Kubeadm.KubeletLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
-		return n.OwnServer()
+		return n.LocalServer()
 	}
 	return n.Server
 }
 
 func (n *Node) write(path string, content hardware.Content) error {
-	if n.Dry {
+	if n.DryRun {
 		return nil
 	}
 	if err := n.Machine.Disk().Write(path, content); err != nil {
@@ -100,14 +100,14 @@ type SharedFile struct{ Name, Path string }
 
 // SharedFiles lists the files that a control plane node must copy from an existing one before it joins
 // (phases/copycerts).
-func Shared(c *config.Cluster) []SharedFile {
+func SharedFiles(c *config.ClusterConfiguration) []SharedFile {
 	files := []string{"ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key"}
 	var list []SharedFile
 	if c.Etcd.External == nil {
 		files = append(files, "etcd/ca.crt", "etcd/ca.key")
 	} else {
-		list = []SharedFile{{"external-etcd-ca.crt", external(c, "caFile")}, {"external-etcd.crt", external(c, "certFile")},
-			{"external-etcd.key", external(c, "keyFile")}}
+		list = []SharedFile{{"external-etcd-ca.crt", externalEtcdFile(c, "caFile")}, {"external-etcd.crt", externalEtcdFile(c, "certFile")},
+			{"external-etcd.key", externalEtcdFile(c, "keyFile")}}
 	}
 	for _, file := range files {
 		list = append(list, SharedFile{strings.ReplaceAll(file, "/", "-"), pki.Dir + file})
@@ -116,51 +116,51 @@ func Shared(c *config.Cluster) []SharedFile {
 }
 
 // externalEtcdFile returns the file path in the given field of the external etcd configuration.
-func external(c *config.Cluster, field string) string {
+func externalEtcdFile(c *config.ClusterConfiguration, field string) string {
 	path, _ := c.Etcd.External[field].(string)
 	return path
 }
 
 // WriteCertificates runs the certs phase, which creates any missing certificates. New CAs get the given serial number.
-func (n *Node) Certificates(serial string) error {
+func (n *Node) WriteCertificates(serial string) error {
 	for _, c := range pki.Certificates(n.Cluster.Etcd.External == nil) {
 		if _, err := c.Read(n.Machine); err == nil {
 			what := "certificate and key on disk"
-			if c.Authority() {
+			if c.IsCA() {
 				what = "certificate authority"
 			}
-			if n.First {
-				n.Say("[certificates] Using the existing %s certificate and key.", "[certs] Using existing %s "+what, c.File)
+			if n.IsInit {
+				n.Print("[certificates] Using the existing %s certificate and key.", "[certs] Using existing %s "+what, c.File)
 			}
 			continue
 		}
-		n.Say("[certificates] Generated %s certificate and key.", "[certs] Generating %q certificate and key", c.File)
-		n.sayNames(&c)
-		if n.Dry {
+		n.Print("[certificates] Generated %s certificate and key.", "[certs] Generating %q certificate and key", c.File)
+		n.printSANs(&c)
+		if n.DryRun {
 			continue
 		}
-		if err := c.Make(n.Machine, serial, Terms(n.Cluster)); err != nil {
+		if err := c.Create(n.Machine, serial, CertValidity(n.Cluster)); err != nil {
 			return err
 		}
 	}
 	const valid = "certificates and keys now exist in \"/etc/kubernetes/pki\""
-	if !n.First {
-		n.Say("[certificates] valid "+valid, "[certs] Valid "+valid)
+	if !n.IsInit {
+		n.Print("[certificates] valid "+valid, "[certs] Valid "+valid)
 	}
 	if n.Machine.Disk().Exists(pki.Dir + "sa.key") {
-		n.Say("[certificates] Using the existing %s key.", "[certs] Using the existing %q key", "sa")
+		n.Print("[certificates] Using the existing %s key.", "[certs] Using the existing %q key", "sa")
 		return nil
 	}
-	n.Say("[certificates] Generated %s key and public key.\n[certificates] valid "+valid,
+	n.Print("[certificates] Generated %s key and public key.\n[certificates] valid "+valid,
 		"[certs] Generating %q key and public key", "sa")
-	if n.Dry {
+	if n.DryRun {
 		return nil
 	}
-	return pki.MakeAccountKeys(n.Machine)
+	return pki.WriteServiceAccountKeys(n.Machine)
 }
 
 // printSANs prints the DNS names and IP addresses of a serving certificate.
-func (n *Node) sayNames(c *pki.Certificate) {
+func (n *Node) printSANs(c *pki.Certificate) {
 	names, ips := []string{n.Machine.Name}, []string{n.address()}
 	switch c.Name {
 	case "apiserver":
@@ -179,19 +179,19 @@ func (n *Node) sayNames(c *pki.Certificate) {
 		return
 	}
 	slices.Sort(names)
-	n.Say("[certificates] %s serving cert is signed for DNS names %v and IPs %v",
+	n.Print("[certificates] %s serving cert is signed for DNS names %v and IPs %v",
 		"[certs] %s serving cert is signed for DNS names %v and IPs %v", c.File, slices.Compact(names), ips)
 }
 
 // WriteKubeconfigs runs the kubeconfig phase. It writes all kubeconfig files of a control plane node, or just the one
 // named by only, such as "admin".
-func (n *Node) Kubeconfigs(only string) error {
+func (n *Node) WriteKubeconfigs(only string) error {
 	files := [][3]string{{"admin", n.Server, "kubernetes-admin"}}
-	if n.First && n.Kubeadm.Minor >= 29 {
+	if n.IsInit && n.Kubeadm.Minor >= 29 {
 		files = append(files, [3]string{"super-admin", n.Server, "kubernetes-super-admin"})
 	}
-	if n.First { // kubelets on joining nodes use TLS bootstrapping instead
-		files = append(files, [3]string{"kubelet", n.kubeletServer(), nodeUser + n.Machine.Name})
+	if n.IsInit { // kubelets on joining nodes use TLS bootstrapping instead
+		files = append(files, [3]string{"kubelet", n.kubeletServer(), nodeUserPrefix + n.Machine.Name})
 	}
 	files = append(files, [3]string{"controller-manager", n.ManagersServer(), "system:kube-controller-manager"},
 		[3]string{"scheduler", n.ManagersServer(), "system:kube-scheduler"})
@@ -199,12 +199,12 @@ func (n *Node) Kubeconfigs(only string) error {
 		if only != "" && f[0] != only {
 			continue
 		}
-		n.Say("[kubeconfig] Wrote KubeConfig file to disk: \"/etc/kubernetes/%s.conf\"",
+		n.Print("[kubeconfig] Wrote KubeConfig file to disk: \"/etc/kubernetes/%s.conf\"",
 			"[kubeconfig] Writing \"%s.conf\" kubeconfig file", f[0])
-		if n.Dry {
+		if n.DryRun {
 			continue
 		}
-		id, err := pki.Client(n.Machine, f[2], Terms(n.Cluster))
+		id, err := pki.ClientIdentity(n.Machine, f[2], CertValidity(n.Cluster))
 		if err == nil {
 			err = n.write(Dir+f[0]+".conf", controlplane.KubeconfigWith(f[1], f[2], id))
 		}
@@ -216,11 +216,11 @@ func (n *Node) Kubeconfigs(only string) error {
 }
 
 // nodeUserPrefix is the prefix of kubelet user names.
-const nodeUser = "system:node:"
+const nodeUserPrefix = "system:node:"
 
 // WriteKubeletFiles writes the files that the kubelet's unit refers to. This is the first half of the kubelet-start
 // phase.
-func (n *Node) KubeletFiles() error {
+func (n *Node) WriteKubeletFiles() error {
 	return cmp.Or(n.write(KubeletFlags, hardware.Bytes("KUBELET_KUBEADM_ARGS=\"\"\n")),
 		n.write(KubeletConfig, hardware.Bytes(packages.KubeletConfig)))
 }
@@ -228,11 +228,11 @@ func (n *Node) KubeletFiles() error {
 // WriteKubeletCredentials writes the files that a kubelet has after TLS bootstrapping: the cluster's CA certificate,
 // its own certificates and its kubeconfig. The kubelet rotates its certificates itself, so they are always valid for
 // one year.
-func (n *Node) KubeletIdentity(authority hardware.Certificate) error {
+func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	const dir = "/var/lib/kubelet/pki/"
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
-	own := hardware.Certificate{Subject: nodeUser + name, Issuer: authority.Subject, NotBefore: now.Add(-pki.Backdate),
-		NotAfter: now.Add(pki.Term)}
+	own := hardware.Certificate{Subject: nodeUserPrefix + name, Issuer: authority.Subject, NotBefore: now.Add(-pki.Backdate),
+		NotAfter: now.Add(pki.DefaultValidity)}
 	pem := hardware.Bytes(slices.Concat(own.PEM(), hardware.PrivateKey(own.Subject)))
 	var trusted error
 	if !n.Machine.Disk().Exists(pki.Dir + "ca.crt") {
@@ -247,7 +247,7 @@ func (n *Node) KubeletIdentity(authority hardware.Certificate) error {
 
 // WriteProxyKubeconfig writes the kubeconfig of a kube-proxy that runs as a systemd service. Its certificate stands in
 // for the add-on's token and therefore never expires.
-func (n *Node) ProxyIdentity(authority string) error {
+func (n *Node) WriteProxyKubeconfig(authority string) error {
 	const user = "system:kube-proxy"
 	return n.write(ProxyConf, controlplane.KubeconfigWith(n.Server, user,
 		controlplane.Identity{Authority: authority, Certificate: hardware.Certificate{Subject: user, Issuer: authority}}))

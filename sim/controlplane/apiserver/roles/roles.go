@@ -21,9 +21,9 @@ import (
 
 var (
 	//go:embed default.txt
-	defaults string
+	defaultTable string
 	//go:embed kubeadm.txt
-	kubeadm string
+	kubeadmTable string
 )
 
 // Set holds roles and bindings, grouped by resource.
@@ -35,8 +35,8 @@ var Kinds = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Ro
 // Default returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles
 // already include their rules.
 func Default(minor int) Set {
-	r := reader{minor: minor, set: Set{}, into: map[string][]*rbacv1.ClusterRole{}, bootstrap: true}
-	r.read(defaults)
+	r := tableParser{minor: minor, set: Set{}, aggregated: map[string][]*rbacv1.ClusterRole{}, bootstrap: true}
+	r.parse(defaultTable)
 	for _, sum := range [...]string{"view", "edit", "admin"} { // order matters: each of these roles aggregates the previous one
 		r.aggregate(sum)
 	}
@@ -46,42 +46,42 @@ func Default(minor int) Set {
 // Kubeadm returns the roles and bindings that kubeadm init adds in the given minor release. kubelets is the name of the
 // kubelet configuration's ConfigMap.
 func Kubeadm(minor int, kubelets string) Set {
-	r := reader{minor: minor, set: Set{}}
-	r.read(strings.ReplaceAll(kubeadm, "kubelet-config", kubelets))
+	r := tableParser{minor: minor, set: Set{}}
+	r.parse(strings.ReplaceAll(kubeadmTable, "kubelet-config", kubelets))
 	return r.set
 }
 
 // tableParser parses a table of roles. The format is described in default.txt.
-type reader struct {
-	minor     int
-	set       Set
-	rules     *[]rbacv1.PolicyRule             // rules of the role being parsed; nil if this release lacks that role
-	into      map[string][]*rbacv1.ClusterRole // the roles that contribute to each aggregated role
-	bootstrap bool                             // the objects get kube-apiserver's bootstrap label and annotation
+type tableParser struct {
+	minor      int
+	set        Set
+	rules      *[]rbacv1.PolicyRule             // rules of the role being parsed; nil if this release lacks that role
+	aggregated map[string][]*rbacv1.ClusterRole // the roles that contribute to each aggregated role
+	bootstrap  bool                             // the objects get kube-apiserver's bootstrap label and annotation
 }
 
-func (r *reader) read(table string) {
+func (r *tableParser) parse(table string) {
 	for line := range strings.Lines(table) {
 		words := strings.Fields(line)
 		if len(words) == 0 || words[0] == "#" {
 			continue
 		}
-		words, has := r.released(words)
+		words, has := r.stripReleaseRange(words)
 		switch {
 		case line[0] != ' ':
 			r.rules = nil
 			if has {
-				r.role(words[0], words[1:])
+				r.addRole(words[0], words[1:])
 			}
 		case has && r.rules != nil:
-			*r.rules = append(*r.rules, rule(words))
+			*r.rules = append(*r.rules, parseRule(words))
 		}
 	}
 }
 
 // stripReleaseRange removes a trailing release range, such as 34+ or -35, from a line and reports whether it includes
 // the parser's release.
-func (r *reader) released(words []string) ([]string, bool) {
+func (r *tableParser) stripReleaseRange(words []string) ([]string, bool) {
 	last := words[len(words)-1]
 	if from, err := strconv.Atoi(strings.TrimSuffix(last, "+")); err == nil {
 		return words[:len(words)-1], r.minor >= from && (from > 0 || r.minor <= -from)
@@ -90,7 +90,7 @@ func (r *reader) released(words []string) ([]string, bool) {
 }
 
 // addRole adds a role and its binding.
-func (r *reader) role(name string, options []string) {
+func (r *tableParser) addRole(name string, options []string) {
 	var subjects []rbacv1.Subject
 	namespace, short, namespaced := strings.Cut(name, "/")
 	if !namespaced {
@@ -98,7 +98,7 @@ func (r *reader) role(name string, options []string) {
 	}
 	if controller, ok := strings.CutPrefix(short, "@"); ok {
 		short = "system:controller:" + controller
-		subjects = append(subjects, subject("account/"+controller))
+		subjects = append(subjects, parseSubject("account/"+controller))
 	}
 	role := &rbacv1.ClusterRole{ObjectMeta: r.meta(namespace, short)}
 	binding, of := "", short
@@ -107,16 +107,16 @@ func (r *reader) role(name string, options []string) {
 		switch key {
 		case "sums":
 			role.AggregationRule = &rbacv1.AggregationRule{ClusterRoleSelectors: []metav1.LabelSelector{
-				{MatchLabels: map[string]string{aggregateTo + short: "true"}}}}
+				{MatchLabels: map[string]string{aggregateLabelPrefix + short: "true"}}}}
 		case "aggregate":
-			role.Labels[aggregateTo+value] = "true"
-			r.into[value] = append(r.into[value], role)
+			role.Labels[aggregateLabelPrefix+value] = "true"
+			r.aggregated[value] = append(r.aggregated[value], role)
 		case "binding":
 			binding = value
 		case "of":
 			of = value
 		default:
-			subjects = append(subjects, subject(option))
+			subjects = append(subjects, parseSubject(option))
 		}
 	}
 	if len(subjects) > 0 && binding == "" {
@@ -141,12 +141,12 @@ func (r *reader) role(name string, options []string) {
 	}
 }
 
-func (r *reader) add(to *api.Resource, o api.Object) { r.set[to] = append(r.set[to], o) }
+func (r *tableParser) add(to *api.Resource, o api.Object) { r.set[to] = append(r.set[to], o) }
 
 // aggregateLabelPrefix is the prefix of the label that adds a role's rules to an aggregated role.
-const aggregateTo = "rbac.authorization.k8s.io/aggregate-to-"
+const aggregateLabelPrefix = "rbac.authorization.k8s.io/aggregate-to-"
 
-func (r *reader) meta(namespace, name string) metav1.ObjectMeta {
+func (r *tableParser) meta(namespace, name string) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{Namespace: namespace, Name: name}
 	if r.bootstrap {
 		m.Labels = map[string]string{"kubernetes.io/bootstrapping": "rbac-defaults"}
@@ -157,8 +157,8 @@ func (r *reader) meta(namespace, name string) metav1.ObjectMeta {
 
 // aggregate fills in the rules of an aggregated role, as the controller manager does
 // (pkg/controller/clusterroleaggregation/clusterroleaggregation_controller.go, v1.36).
-func (r *reader) aggregate(name string) {
-	parts := r.into[name]
+func (r *tableParser) aggregate(name string) {
+	parts := r.aggregated[name]
 	slices.SortFunc(parts, func(a, b *rbacv1.ClusterRole) int { return strings.Compare(a.Name, b.Name) })
 	for _, o := range r.set[api.ClusterRoles] {
 		if sum := o.(*rbacv1.ClusterRole); sum.Name == name {
@@ -170,7 +170,7 @@ func (r *reader) aggregate(name string) {
 }
 
 // parseSubject parses group/NAME, user/NAME, or account/NAME for a ServiceAccount in kube-system.
-func subject(text string) rbacv1.Subject {
+func parseSubject(text string) rbacv1.Subject {
 	kind, name, _ := strings.Cut(text, "/")
 	switch kind {
 	case "account":
@@ -182,11 +182,11 @@ func subject(text string) rbacv1.Subject {
 }
 
 // verbAliases expands the shorthands "all", "read" and "write" to lists of verbs.
-var verbs = strings.NewReplacer("all", "create,delete,deletecollection,get,list,patch,update,watch",
+var verbAliases = strings.NewReplacer("all", "create,delete,deletecollection,get,list,patch,update,watch",
 	"read", "get,list,watch", "write", "create,delete,deletecollection,patch,update")
 
 // parseRule parses a policy rule. Its lists are sorted, as upstream's are (pkg/apis/rbac/v1/helpers.go).
-func rule(words []string) rbacv1.PolicyRule {
+func parseRule(words []string) rbacv1.PolicyRule {
 	if words[0] == "events" {
 		words = []string{"create,patch,update", "core,events.k8s.io", "events"}
 	}
@@ -195,7 +195,7 @@ func rule(words []string) rbacv1.PolicyRule {
 		slices.Sort(words)
 		return words
 	}
-	made := rbacv1.PolicyRule{Verbs: list(verbs.Replace(words[0]))}
+	made := rbacv1.PolicyRule{Verbs: list(verbAliases.Replace(words[0]))}
 	if words[1] == "url" {
 		made.NonResourceURLs = list(words[2])
 		return made

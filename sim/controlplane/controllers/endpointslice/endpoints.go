@@ -11,7 +11,7 @@ import (
 )
 
 // Models the content of an Endpoints object (pkg/controller/endpoint/endpoints_controller.go and
-// pkg/api/v1/endpoints/util.go, v1.36, K@1.20): subsets of addresses with the same ports, limited to 1000 addresses
+// pkg/api/v1/endpoints/util.go, v1.36, v1.20): subsets of addresses with the same ports, limited to 1000 addresses
 // since v1.22. Leaves out: the annotation with which v1.21 warns about too many addresses.
 
 // maxCapacity is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxCapacity).
@@ -30,7 +30,7 @@ func Amend(release *api.Release, service *corev1.Service, pods Pods,
 			return nil, false
 		}
 	}
-	return amend(current[0], &pods, replacing), true
+	return replaceAddresses(current[0], &pods, replacing), true
 }
 
 func samePort(a, b corev1.EndpointPort) bool {
@@ -79,7 +79,7 @@ func Subsets(release *api.Release, service *corev1.Service, pods []*corev1.Pod) 
 
 // replaceAddresses returns subset with the addresses of the changed pods replaced. All addresses must have the same
 // ports.
-func amend(subset corev1.EndpointSubset, pods *Pods, replacing []podAddress) []corev1.EndpointSubset {
+func replaceAddresses(subset corev1.EndpointSubset, pods *Pods, replacing []podAddress) []corev1.EndpointSubset {
 	changed := func(a corev1.EndpointAddress) bool {
 		_, is := pods.Changed[a.TargetRef.Name]
 		return is
@@ -153,7 +153,7 @@ func addressPorts(service *corev1.Service, pod *corev1.Pod) []corev1.EndpointPor
 }
 
 // countAddresses returns the numbers of ready and not ready addresses in subsets.
-func addresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
+func countAddresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
 	for i := range subsets {
 		ready += len(subsets[i].Addresses)
 		notReady += len(subsets[i].NotReadyAddresses)
@@ -164,7 +164,7 @@ func addresses(subsets []corev1.EndpointSubset) (ready, notReady int) {
 // Truncate shrinks subsets proportionally to a total of 1000 addresses, dropping not ready addresses first. It modifies
 // subsets in place and reports whether it dropped any.
 func Truncate(subsets []corev1.EndpointSubset) bool {
-	ready, notReady := addresses(subsets)
+	ready, notReady := countAddresses(subsets)
 	if ready+notReady <= maxCapacity {
 		return false
 	}

@@ -19,14 +19,14 @@ import (
 	"ksim/sim/api"
 )
 
-func reconciler(minor, limit int) *Reconciler {
+func newTestReconciler(minor, limit int) *Reconciler {
 	node := func(name string) *corev1.Node {
 		if name == "gone" {
 			return nil
 		}
 		return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	}
-	return &Reconciler{Release: api.ReleaseOf(minor), Controller: "test", Max: limit, Node: node}
+	return &Reconciler{Release: api.ReleaseOf(minor), Controller: "test", MaxPerSlice: limit, Node: node}
 }
 
 func testService(target intstr.IntOrString) *corev1.Service {
@@ -48,7 +48,7 @@ func testPod(i int, port int32, ready bool) *corev1.Pod {
 			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}}}
 }
 
-func pods(from, to int) (list []*corev1.Pod) {
+func testPods(from, to int) (list []*corev1.Pod) {
 	for i := from; i < to; i++ {
 		list = append(list, testPod(i, 8080, true))
 	}
@@ -56,7 +56,7 @@ func pods(from, to int) (list []*corev1.Pod) {
 }
 
 // applyChange returns the slices that result from applying c, as an API server would.
-func apply(existing []*discoveryv1.EndpointSlice, c Change, next *int) []*discoveryv1.EndpointSlice {
+func applyChange(existing []*discoveryv1.EndpointSlice, c Change, next *int) []*discoveryv1.EndpointSlice {
 	named := func(s *discoveryv1.EndpointSlice) func(*discoveryv1.EndpointSlice) bool {
 		return func(other *discoveryv1.EndpointSlice) bool { return other.Name == s.Name }
 	}
@@ -75,7 +75,7 @@ func apply(existing []*discoveryv1.EndpointSlice, c Change, next *int) []*discov
 	return after
 }
 
-func sizes(list []*discoveryv1.EndpointSlice) (sizes []int) {
+func sliceSizes(list []*discoveryv1.EndpointSlice) (sizes []int) {
 	for _, s := range list {
 		sizes = append(sizes, len(s.Endpoints))
 	}
@@ -85,50 +85,50 @@ func sizes(list []*discoveryv1.EndpointSlice) (sizes []int) {
 // New endpoints go first into slices that are being updated anyway, then into the slice that they fill best, and only
 // then into new slices. Slices are not rebalanced when endpoints are removed.
 func TestAsFewSlicesAsPossibleChange(t *testing.T) {
-	r := reconciler(36, 100)
+	r := newTestReconciler(36, 100)
 	service := testService(intstr.FromInt32(80))
 	next := 0
 	step := func(existing []*discoveryv1.EndpointSlice, list []*corev1.Pod) ([]*discoveryv1.EndpointSlice, Change) {
 		c, err := r.Reconcile(service, Pods{List: list}, existing)
 		require.NoError(t, err)
-		return apply(existing, c, &next), c
+		return applyChange(existing, c, &next), c
 	}
-	list, _ := step(nil, pods(0, 250))
-	require.Equal(t, []int{100, 100, 50}, sizes(list))
-	list, c := step(list, slices.Concat(pods(5, 110), pods(120, 250)))
-	require.Equal(t, []int{95, 90, 50}, sizes(list))
+	list, _ := step(nil, testPods(0, 250))
+	require.Equal(t, []int{100, 100, 50}, sliceSizes(list))
+	list, c := step(list, slices.Concat(testPods(5, 110), testPods(120, 250)))
+	require.Equal(t, []int{95, 90, 50}, sliceSizes(list))
 	require.Len(t, c.Update, 2)
-	list, c = step(list, slices.Concat(pods(5, 110), pods(120, 258)))
-	require.Equal(t, []int{95, 98, 50}, sizes(list), "eight fit best where ten are missing")
+	list, c = step(list, slices.Concat(testPods(5, 110), testPods(120, 258)))
+	require.Equal(t, []int{95, 98, 50}, sliceSizes(list), "eight fit best where ten are missing")
 	require.Len(t, c.Update, 1)
 	list, _ = step(list, nil)
-	require.Equal(t, []int{0}, sizes(list))
+	require.Equal(t, []int{0}, sliceSizes(list))
 	assert.Empty(t, list[0].Ports, "the placeholder of a Service without pods has no ports")
 	_, c = step(list, nil)
 	assert.Empty(t, slices.Concat(c.Create, c.Update, c.Delete))
 }
 
 // Pods that resolve a named port to different numbers are put in different slices.
-func TestNamedPortsDivideSlices(t *testing.T) {
-	r, service := reconciler(36, 100), testService(intstr.FromString("http"))
+func TestNamedPortsSplitSlices(t *testing.T) {
+	r, service := newTestReconciler(36, 100), testService(intstr.FromString("http"))
 	list := []*corev1.Pod{testPod(1, 8080, true), testPod(2, 9090, true), testPod(3, 8080, true)}
 	c, err := r.Reconcile(service, Pods{List: list}, nil)
 	require.NoError(t, err)
-	require.Equal(t, []int{2, 1}, sizes(c.Create))
+	require.Equal(t, []int{2, 1}, sliceSizes(c.Create))
 	assert.EqualValues(t, 9090, *c.Create[1].Ports[0].Port)
 	subsets := Subsets(r.Release, service, list)
 	require.Len(t, subsets, 2)
 }
 
 // Since v1.25, a pod whose Node is missing is skipped. Before that, it blocked all updates for its Service.
-func TestPodsOfAMissingNode(t *testing.T) {
+func TestPodOnMissingNodeIsSkippedSinceV125(t *testing.T) {
 	lost := testPod(2, 80, true)
 	lost.Spec.NodeName = "gone"
 	list, service := []*corev1.Pod{testPod(1, 80, true), lost}, testService(intstr.FromInt32(80))
-	c, err := reconciler(25, 100).Reconcile(service, Pods{List: list}, nil)
+	c, err := newTestReconciler(25, 100).Reconcile(service, Pods{List: list}, nil)
 	require.ErrorContains(t, err, "skipping Pod web-002 for Service default/web: Node gone Not Found")
-	require.Equal(t, []int{1}, sizes(c.Create))
-	c, err = reconciler(24, 100).Reconcile(service, Pods{List: list}, nil)
+	require.Equal(t, []int{1}, sliceSizes(c.Create))
+	c, err = newTestReconciler(24, 100).Reconcile(service, Pods{List: list}, nil)
 	require.Error(t, err)
 	require.Empty(t, c.Create)
 }
@@ -137,30 +137,30 @@ func TestPodsOfAMissingNode(t *testing.T) {
 func TestTerminatingPods(t *testing.T) {
 	pod, service := testPod(1, 80, true), testService(intstr.FromInt32(80))
 	pod.DeletionTimestamp = &metav1.Time{}
-	c, _ := reconciler(22, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
+	c, _ := newTestReconciler(22, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
 	conditions := c.Create[0].Endpoints[0].Conditions
 	assert.Equal(t, []bool{false, true, true}, []bool{*conditions.Ready, *conditions.Serving, *conditions.Terminating})
-	c, _ = reconciler(21, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
+	c, _ = newTestReconciler(21, 100).Reconcile(service, Pods{List: []*corev1.Pod{pod}}, nil)
 	assert.Empty(t, c.Create[0].Endpoints)
 }
 
 // Endpoints are limited to 1000 addresses, and not ready addresses are dropped first. Up to v1.21 there was no limit.
 func TestEndpointsAreTruncated(t *testing.T) {
-	service, list := testService(intstr.FromInt32(80)), pods(0, 990)
+	service, list := testService(intstr.FromInt32(80)), testPods(0, 990)
 	for i := 990; i < 1040; i++ {
 		list = append(list, testPod(i, 80, false))
 	}
 	subsets := Subsets(api.ReleaseOf(36), service, list)
 	require.True(t, Truncate(subsets))
-	ready, notReady := addresses(subsets)
+	ready, notReady := countAddresses(subsets)
 	assert.Equal(t, []int{990, 10}, []int{ready, notReady})
 	assert.False(t, Truncate(subsets))
 }
 
 // Reconciling only the changed pods gives the same result as reconciling all pods.
-func TestChangesAloneLeadToTheSameEndpoints(t *testing.T) {
+func TestIncrementalReconcileMatchesFullReconcile(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := reconciler(36, 3)
+		r := newTestReconciler(36, 3)
 		service := testService(intstr.FromString("http"))
 		next := 0
 		all := map[string]*corev1.Pod{}
@@ -179,21 +179,21 @@ func TestChangesAloneLeadToTheSameEndpoints(t *testing.T) {
 			}
 			c, err := r.Reconcile(service, Pods{List: list, Changed: changed}, slicesNow)
 			require.NoError(t, err)
-			slicesNow = apply(slicesNow, c, &next)
+			slicesNow = applyChange(slicesNow, c, &next)
 			whole := []*corev1.Pod{}
 			for _, pod := range all { // any order: results are sorted before they are compared
 				whole = append(whole, pod)
 			}
 			if amended, ok := Amend(r.Release, service, Pods{List: list, Changed: changed}, subsets); ok {
-				require.Equal(t, fmt.Sprint(texts(Subsets(r.Release, service, whole))), fmt.Sprint(texts(amended)))
+				require.Equal(t, fmt.Sprint(formatSubsets(Subsets(r.Release, service, whole))), fmt.Sprint(formatSubsets(amended)))
 			}
 			subsets = Subsets(r.Release, service, whole)
-			require.Equal(t, wanted(whole), found(t, slicesNow))
+			require.Equal(t, formatPods(whole), formatSlices(t, slicesNow))
 		}
 	})
 }
 
-func texts(subsets []corev1.EndpointSubset) (all []string) {
+func formatSubsets(subsets []corev1.EndpointSubset) (all []string) {
 	for _, s := range subsets {
 		text := fmt.Sprint(s.Ports[0].Port)
 		for _, list := range [][]corev1.EndpointAddress{s.Addresses, s.NotReadyAddresses} {
@@ -207,7 +207,7 @@ func texts(subsets []corev1.EndpointSubset) (all []string) {
 	return all
 }
 
-func wanted(list []*corev1.Pod) string {
+func formatPods(list []*corev1.Pod) string {
 	var all []string
 	for _, pod := range list {
 		all = append(all, fmt.Sprint(pod.Name, pod.Spec.Containers[0].Ports[0].ContainerPort, isReady(pod)))
@@ -216,7 +216,7 @@ func wanted(list []*corev1.Pod) string {
 	return strings.Join(all, ", ")
 }
 
-func found(t *rapid.T, list []*discoveryv1.EndpointSlice) string {
+func formatSlices(t *rapid.T, list []*discoveryv1.EndpointSlice) string {
 	var all []string
 	require.NotEmpty(t, list)
 	for _, s := range list {

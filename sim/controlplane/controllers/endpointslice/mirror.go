@@ -19,7 +19,7 @@ import (
 type Skipped struct{ Invalid, TooMany int }
 
 // desiredMirror is a slice that mirroring should produce, with its address type and ports as key.
-type mirrored struct {
+type desiredMirror struct {
 	key   string
 	slice *discoveryv1.EndpointSlice
 }
@@ -28,7 +28,7 @@ type mirrored struct {
 // number of addresses mirrored per subset.
 func Mirror(endpoints *corev1.Endpoints, existing []*discoveryv1.EndpointSlice, controller string,
 	limit int) (Change, Skipped) {
-	wanted, skipped := mirror(endpoints, controller, limit)
+	wanted, skipped := desiredMirrors(endpoints, controller, limit)
 	var c Change
 	left := slices.Clone(existing)
 	for _, w := range wanted {
@@ -65,7 +65,7 @@ func mirrorKey(s *discoveryv1.EndpointSlice) string {
 }
 
 // desiredMirrors returns the slices that should mirror an Endpoints object.
-func mirror(endpoints *corev1.Endpoints, controller string, limit int) (wanted []mirrored, skipped Skipped) {
+func desiredMirrors(endpoints *corev1.Endpoints, controller string, limit int) (wanted []desiredMirror, skipped Skipped) {
 	for i := range endpoints.Subsets {
 		subset, taken := &endpoints.Subsets[i], 0
 		places := map[discoveryv1.AddressType]int{} // index in wanted of the slice for each address type
@@ -88,10 +88,10 @@ func mirror(endpoints *corev1.Endpoints, controller string, limit int) (wanted [
 			if !made {
 				slice := newMirror(endpoints, subset, controller, kind)
 				key := mirrorKey(slice)
-				at = slices.IndexFunc(wanted, func(w mirrored) bool { return w.key == key })
+				at = slices.IndexFunc(wanted, func(w desiredMirror) bool { return w.key == key })
 				if at < 0 {
 					at = len(wanted)
-					wanted = append(wanted, mirrored{key, slice})
+					wanted = append(wanted, desiredMirror{key, slice})
 				}
 				places[kind] = at
 			}

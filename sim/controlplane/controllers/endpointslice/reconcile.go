@@ -17,15 +17,15 @@ import (
 )
 
 // Models the reconciler of EndpointSlices (staging/src/k8s.io/endpointslice/reconciler.go and utils.go, v0.36, and
-// K@1.20, K@1.24:pkg/controller/endpointslice): the endpoints, their distribution over slices, labels, and the
+// v1.20, v1.24 pkg/controller/endpointslice): the endpoints, their distribution over slices, labels, and the
 // placeholder slice. Leaves out: topology hints, trafficDistribution, addresses other than IPv4.
 
 // Reconciler computes EndpointSlice changes. Its fields are the settings shared by all Services.
 type Reconciler struct {
-	Release    *api.Release
-	Controller string // value of the endpointslice.kubernetes.io/managed-by label
-	Max        int    // maximum number of endpoints per slice
-	Node       func(name string) *corev1.Node
+	Release     *api.Release
+	Controller  string // value of the endpointslice.kubernetes.io/managed-by label
+	MaxPerSlice int    // maximum number of endpoints per slice
+	Node        func(name string) *corev1.Node
 }
 
 // Pods holds the pods that a Service selects: either all of them or, if the slices were up to date before, only those
@@ -37,7 +37,7 @@ type Pods struct {
 }
 
 // isUnchanged reports whether the pod behind e is known not to have changed.
-func (p *Pods) untouched(e *discoveryv1.Endpoint) bool {
+func (p *Pods) isUnchanged(e *discoveryv1.Endpoint) bool {
 	if p.Changed == nil || e.TargetRef == nil {
 		return false
 	}
@@ -49,15 +49,15 @@ func (p *Pods) untouched(e *discoveryv1.Endpoint) bool {
 type Change struct{ Create, Update, Delete []*discoveryv1.EndpointSlice }
 
 // endpointKey holds the fields that identify an endpoint (util/endpointset.go endpointHashObj).
-type identity struct{ address, hostname, name string }
+type endpointKey struct{ address, hostname, name string }
 
 // portGroup holds the desired endpoints that share one set of ports.
-type group struct {
-	ports     []discoveryv1.EndpointPort
-	endpoints []discoveryv1.Endpoint
-	missing   map[identity]int // endpoints not yet assigned to a slice, with their index in endpoints
-	next      int              // all endpoints before this index are assigned
-	pods      *Pods
+type portGroup struct {
+	ports      []discoveryv1.EndpointPort
+	endpoints  []discoveryv1.Endpoint
+	unassigned map[endpointKey]int // endpoints not yet assigned to a slice, with their index in endpoints
+	next       int                 // all endpoints before this index are assigned
+	pods       *Pods
 }
 
 // Reconcile returns the changes that make a Service's slices match its pods. An error describes pods that were skipped.
@@ -74,12 +74,12 @@ func (r *Reconciler) Reconcile(service *corev1.Service, pods Pods,
 		key := portKey(slice.Ports)
 		byPorts[key] = append(byPorts[key], slice)
 	}
-	groups, keys, skipped := r.group(service, &pods, existing)
+	groups, keys, skipped := r.groupByPorts(service, &pods, existing)
 	if skipped != nil && !r.Release.SlicesSkipLostNodes {
 		return Change{}, skipped
 	}
 	for i, g := range groups {
-		c.add(r.place(service, g, byPorts[keys[i]]))
+		c.add(r.distribute(service, g, byPorts[keys[i]]))
 	}
 	for _, slice := range existing {
 		if OwnedBy(slice, service) && !slices.Contains(keys, portKey(slice.Ports)) {
@@ -120,14 +120,14 @@ func (c *Change) recycle(service *corev1.Service) {
 }
 
 // groupByPorts computes the desired endpoints and groups them by their ports.
-func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*discoveryv1.EndpointSlice) (groups []*group,
+func (r *Reconciler) groupByPorts(service *corev1.Service, pods *Pods, existing []*discoveryv1.EndpointSlice) (groups []*portGroup,
 	keys []string, err error) {
-	with := func(ports []discoveryv1.EndpointPort) *group {
+	with := func(ports []discoveryv1.EndpointPort) *portGroup {
 		key := portKey(ports)
 		if i := slices.Index(keys, key); i >= 0 {
 			return groups[i]
 		}
-		g := &group{ports: ports, missing: map[identity]int{}, pods: pods}
+		g := &portGroup{ports: ports, unassigned: map[endpointKey]int{}, pods: pods}
 		groups, keys = append(groups, g), append(keys, key)
 		return g
 	}
@@ -139,7 +139,7 @@ func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*disc
 		}
 	}
 	named := hasNamedPorts(service)
-	var current *group
+	var current *portGroup
 	var skipped []error
 	for _, pod := range pods.List {
 		terminating := service.Spec.PublishNotReadyAddresses || r.Release.EndpointSliceTerminating
@@ -156,7 +156,7 @@ func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*disc
 			continue
 		}
 		e := r.endpoint(service, pod, node)
-		current.missing[identityOf(&e)] = len(current.endpoints)
+		current.unassigned[endpointKeyOf(&e)] = len(current.endpoints)
 		current.endpoints = append(current.endpoints, e)
 	}
 	return groups, keys, errors.Join(skipped...)
@@ -166,7 +166,7 @@ func (r *Reconciler) group(service *corev1.Service, pods *Pods, existing []*disc
 // terminating pods (ShouldPodBeInEndpoints).
 func IsEndpoint(release *api.Release, pod *corev1.Pod, terminating bool) bool {
 	ended := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-	if !release.EndpointsDropEnded {
+	if !release.EndpointsDropTerminal {
 		switch pod.Spec.RestartPolicy {
 		case corev1.RestartPolicyNever:
 		case corev1.RestartPolicyOnFailure:
@@ -224,8 +224,8 @@ func isReady(pod *corev1.Pod) bool {
 	return false
 }
 
-func identityOf(e *discoveryv1.Endpoint) identity {
-	var id identity
+func endpointKeyOf(e *discoveryv1.Endpoint) endpointKey {
+	var id endpointKey
 	if len(e.Addresses) > 0 {
 		id.address = e.Addresses[0]
 	}
@@ -240,23 +240,23 @@ func identityOf(e *discoveryv1.Endpoint) identity {
 
 // take marks an existing endpoint as assigned and returns its desired state. It returns false if the endpoint is not
 // needed or is already in another slice.
-func (g *group) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
-	id := identityOf(e)
-	i, ok := g.missing[id]
+func (g *portGroup) take(e *discoveryv1.Endpoint) (discoveryv1.Endpoint, bool) {
+	id := endpointKeyOf(e)
+	i, ok := g.unassigned[id]
 	if !ok {
 		return discoveryv1.Endpoint{}, false
 	}
-	delete(g.missing, id)
+	delete(g.unassigned, id)
 	return g.endpoints[i], true
 }
 
 // fill adds unassigned endpoints to slice until it has limit endpoints.
-func (g *group) fill(slice *discoveryv1.EndpointSlice, limit int) {
-	for ; len(g.missing) > 0 && len(slice.Endpoints) < limit; g.next++ {
-		id := identityOf(&g.endpoints[g.next])
-		if at, missing := g.missing[id]; missing && at == g.next {
+func (g *portGroup) fill(slice *discoveryv1.EndpointSlice, limit int) {
+	for ; len(g.unassigned) > 0 && len(slice.Endpoints) < limit; g.next++ {
+		id := endpointKeyOf(&g.endpoints[g.next])
+		if at, missing := g.unassigned[id]; missing && at == g.next {
 			slice.Endpoints = append(slice.Endpoints, g.endpoints[g.next])
-			delete(g.missing, id)
+			delete(g.unassigned, id)
 		}
 	}
 }
@@ -264,11 +264,11 @@ func (g *group) fill(slice *discoveryv1.EndpointSlice, limit int) {
 // distribute assigns a group's endpoints to slices (reconcileByPortMapping). Existing endpoints stay in their slices.
 // New ones go first into slices that must be updated anyway, fullest first, then into the unchanged slice that they
 // fill best, or else into new slices.
-func (r *Reconciler) place(service *corev1.Service, g *group, existing []*discoveryv1.EndpointSlice) Change {
+func (r *Reconciler) distribute(service *corev1.Service, g *portGroup, existing []*discoveryv1.EndpointSlice) Change {
 	var c Change
 	var unchanged []*discoveryv1.EndpointSlice
 	for _, slice := range existing {
-		endpoints, changed := g.keep(slice)
+		endpoints, changed := g.retainEndpoints(slice)
 		labels, relabelled := r.labels(service, slice)
 		switch {
 		case changed && len(endpoints) == 0:
@@ -285,22 +285,22 @@ func (r *Reconciler) place(service *corev1.Service, g *group, existing []*discov
 		return len(b.Endpoints) - len(a.Endpoints)
 	})
 	for _, slice := range c.Update {
-		g.fill(slice, r.Max)
+		g.fill(slice, r.MaxPerSlice)
 	}
-	for len(g.missing) > 0 {
+	for len(g.unassigned) > 0 {
 		i := -1
-		if len(g.missing) < r.Max {
-			i = closestToFull(unchanged, len(g.missing), r.Max)
+		if len(g.unassigned) < r.MaxPerSlice {
+			i = closestToFull(unchanged, len(g.unassigned), r.MaxPerSlice)
 		}
 		if i < 0 {
 			slice := r.newSlice(service, g.ports)
-			g.fill(slice, r.Max)
+			g.fill(slice, r.MaxPerSlice)
 			c.Create = append(c.Create, slice)
 			continue
 		}
 		copied := *unchanged[i]
 		copied.Endpoints = slices.Clone(copied.Endpoints)
-		g.fill(&copied, r.Max)
+		g.fill(&copied, r.MaxPerSlice)
 		c.Update = append(c.Update, &copied)
 		unchanged = slices.Delete(unchanged, i, i+1)
 	}
@@ -309,25 +309,25 @@ func (r *Reconciler) place(service *corev1.Service, g *group, existing []*discov
 
 // retainEndpoints returns the updated endpoints of slice that are still needed, and reports whether they differ from
 // the current ones.
-func (g *group) keep(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpoint, changed bool) {
-	first := slices.IndexFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return !g.pods.untouched(&e) })
+func (g *portGroup) retainEndpoints(slice *discoveryv1.EndpointSlice) (kept []discoveryv1.Endpoint, changed bool) {
+	first := slices.IndexFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return !g.pods.isUnchanged(&e) })
 	if first < 0 {
 		return slice.Endpoints, false
 	}
 	kept = append(make([]discoveryv1.Endpoint, 0, len(slice.Endpoints)), slice.Endpoints[:first]...)
 	for i := first; i < len(slice.Endpoints); i++ {
-		if g.pods.untouched(&slice.Endpoints[i]) {
+		if g.pods.isUnchanged(&slice.Endpoints[i]) {
 			kept = append(kept, slice.Endpoints[i])
 		} else if e, wanted := g.take(&slice.Endpoints[i]); wanted {
 			kept = append(kept, e)
-			changed = changed || !same(&e, &slice.Endpoints[i])
+			changed = changed || !equalBeyondKey(&e, &slice.Endpoints[i])
 		}
 	}
 	return kept, changed || len(kept) != len(slice.Endpoints)
 }
 
 // equalBeyondKey compares the fields of two endpoints that are not part of endpointKey (EndpointsEqualBeyondHash).
-func same(a, b *discoveryv1.Endpoint) bool {
+func equalBeyondKey(a, b *discoveryv1.Endpoint) bool {
 	return ptr.Equal(a.NodeName, b.NodeName) && ptr.Equal(a.Zone, b.Zone) &&
 		ptr.Equal(a.Conditions.Ready, b.Conditions.Ready) && ptr.Equal(a.Conditions.Serving, b.Conditions.Serving) &&
 		ptr.Equal(a.Conditions.Terminating, b.Conditions.Terminating) &&
@@ -363,13 +363,13 @@ func (r *Reconciler) newSlice(service *corev1.Service, ports []discoveryv1.Endpo
 }
 
 // reservedLabels lists the slice labels that are set by the controller and not copied from the Service.
-var reserved = [...]string{discoveryv1.LabelServiceName, discoveryv1.LabelManagedBy, corev1.IsHeadlessService}
+var reservedLabels = [...]string{discoveryv1.LabelServiceName, discoveryv1.LabelManagedBy, corev1.IsHeadlessService}
 
 // labels returns the desired labels of slice, and whether the labels copied from its Service need updating.
 func (r *Reconciler) labels(service *corev1.Service, slice *discoveryv1.EndpointSlice) (map[string]string, bool) {
 	labels, has := map[string]string{}, maps.Clone(slice.Labels)
 	maps.Copy(labels, service.Labels)
-	for _, key := range reserved {
+	for _, key := range reservedLabels {
 		delete(labels, key)
 		delete(has, key)
 	}

@@ -28,7 +28,7 @@ func ServiceOf(slice *discoveryv1.EndpointSlice) api.Key {
 	return api.Key{Namespace: slice.Namespace, Name: slice.Labels[discoveryv1.LabelServiceName]}
 }
 
-func (t *Tracker) note(slice *discoveryv1.EndpointSlice, generation int64) {
+func (t *Tracker) setGeneration(slice *discoveryv1.EndpointSlice, generation int64) {
 	service := ServiceOf(slice)
 	if t.generations[service] == nil {
 		t.generations[service] = map[types.UID]int64{}
@@ -37,10 +37,12 @@ func (t *Tracker) note(slice *discoveryv1.EndpointSlice, generation int64) {
 }
 
 // Update records the generation of a slice that the controller has written.
-func (t *Tracker) Update(slice *discoveryv1.EndpointSlice) { t.note(slice, slice.Generation) }
+func (t *Tracker) Update(slice *discoveryv1.EndpointSlice) { t.setGeneration(slice, slice.Generation) }
 
 // ExpectDeletion records that the controller has deleted a slice.
-func (t *Tracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) { t.note(slice, deletionExpected) }
+func (t *Tracker) ExpectDeletion(slice *discoveryv1.EndpointSlice) {
+	t.setGeneration(slice, deletionExpected)
+}
 
 // Has reports whether the slice is tracked.
 func (t *Tracker) Has(slice *discoveryv1.EndpointSlice) bool {

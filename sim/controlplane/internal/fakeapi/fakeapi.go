@@ -8,7 +8,7 @@
 //
 // It is driven by callbacks in each client's scope.
 //
-// Start reading at Server.Client, then Server.handle.
+// Start reading at Server.Client, then Server.handleReady.
 package fakeapi
 
 import (
@@ -40,11 +40,11 @@ type Server struct {
 	// Writes holds copies of all write requests received so far.
 	Writes []*api.Request
 
-	objects map[*api.Resource]map[api.Key]api.Object
-	history []change
-	oldest  int64 // watches from an earlier revision fail with 410 Gone
-	watches []*watch
-	names   int
+	objects        map[*api.Resource]map[api.Key]api.Object
+	history        []change
+	oldestRevision int64 // watches from an earlier revision fail with 410 Gone
+	watches        []*watch
+	nameCounter    int
 }
 
 type change struct {
@@ -57,8 +57,8 @@ type change struct {
 type watch struct {
 	client  *client
 	request *api.Request
-	on      func(api.WatchEvent)
-	ended   func(error)
+	onEvent func(api.WatchEvent)
+	onEnd   func(error)
 	done    bool
 }
 
@@ -76,7 +76,7 @@ func New(k *sim.Kernel) *Server {
 func (s *Server) Client(scope *sim.Scope) api.Client { return &client{s, scope} }
 
 // recordWrite appends a copy of r to Writes. It must copy, because clients reuse a request's memory after the response.
-func (s *Server) note(r *api.Request) {
+func (s *Server) recordWrite(r *api.Request) {
 	kept := *r
 	if r.Object != nil {
 		kept.Object = r.Object.DeepCopyObject().(api.Object)
@@ -89,7 +89,7 @@ func (s *Server) note(r *api.Request) {
 func (s *Server) Put(obj api.Object) api.Object {
 	r := api.ResourceOf(obj)
 	obj = obj.DeepCopyObject().(api.Object)
-	old := s.of(r)[api.KeyOf(obj)]
+	old := s.objectsOf(r)[api.KeyOf(obj)]
 	if obj.GetUID() == "" {
 		obj.SetUID(types.UID(fmt.Sprintf("uid-%s-%d", obj.GetName(), s.Revision+1)))
 		if old != nil {
@@ -110,14 +110,14 @@ func (s *Server) Put(obj api.Object) api.Object {
 // Remove deletes an object directly, bypassing finalizers and grace periods.
 func (s *Server) Remove(obj api.Object) {
 	r := api.ResourceOf(obj)
-	if old := s.of(r)[api.KeyOf(obj)]; old != nil {
+	if old := s.objectsOf(r)[api.KeyOf(obj)]; old != nil {
 		s.store(r, api.Deleted, old.DeepCopyObject().(api.Object), old)
 	}
 }
 
 // Get returns a stored object, or nil if it does not exist.
 func (s *Server) Get(r *api.Resource, namespace, name string) api.Object {
-	if obj := s.of(r)[api.Key{Namespace: namespace, Name: name}]; obj != nil {
+	if obj := s.objectsOf(r)[api.Key{Namespace: namespace, Name: name}]; obj != nil {
 		return obj
 	}
 	return nil
@@ -126,7 +126,7 @@ func (s *Server) Get(r *api.Resource, namespace, name string) api.Object {
 // List returns the stored objects of a resource, sorted by namespace and name.
 func (s *Server) List(r *api.Resource) []api.Object {
 	var list []api.Object
-	for _, obj := range s.of(r) { // any order: sorted below
+	for _, obj := range s.objectsOf(r) { // any order: sorted below
 		list = append(list, obj)
 	}
 	slices.SortFunc(list, func(a, b api.Object) int {
@@ -139,7 +139,7 @@ func (s *Server) List(r *api.Resource) []api.Object {
 }
 
 // Compact discards the watch history, so that watches from earlier revisions fail with 410 Gone.
-func (s *Server) Forget() { s.oldest, s.history = s.Revision, nil }
+func (s *Server) Compact() { s.oldestRevision, s.history = s.Revision, nil }
 
 // BreakWatches terminates all watches with err.
 func (s *Server) BreakWatches(err error) {
@@ -148,12 +148,12 @@ func (s *Server) BreakWatches(err error) {
 	for _, w := range watches {
 		if !w.done {
 			w.done = true
-			w.client.scope.After(0, "watch broken", func() { w.ended(err) })
+			w.client.scope.After(0, "watch broken", func() { w.onEnd(err) })
 		}
 	}
 }
 
-func (s *Server) of(r *api.Resource) map[api.Key]api.Object {
+func (s *Server) objectsOf(r *api.Resource) map[api.Key]api.Object {
 	m := s.objects[r]
 	if m == nil {
 		m = map[api.Key]api.Object{}
@@ -168,20 +168,20 @@ func (s *Server) store(r *api.Resource, kind api.EventType, obj, old api.Object)
 	s.Revision++
 	obj.SetResourceVersion(strconv.FormatInt(s.Revision, 10))
 	if kind == api.Deleted {
-		delete(s.of(r), api.KeyOf(obj))
+		delete(s.objectsOf(r), api.KeyOf(obj))
 	} else {
-		s.of(r)[api.KeyOf(obj)] = obj
+		s.objectsOf(r)[api.KeyOf(obj)] = obj
 	}
 	id := s.Kernel.Root().Emit(sim.Event{Level: sim.Detail, Reason: "Write", Object: api.EventName(obj)})
-	s.Kernel.Trace().Wrote(s.Revision, id)
+	s.Kernel.Trace().RecordWrite(s.Revision, id)
 	c := change{r, s.Revision, api.WatchEvent{Type: kind, Object: obj, Cause: id}, old}
 	s.history = append(s.history, c)
 	for _, w := range s.watches {
-		s.tell(w, c)
+		s.notifyWatch(w, c)
 	}
 }
 
-func (s *Server) tell(w *watch, c change) {
+func (s *Server) notifyWatch(w *watch, c change) {
 	if w.done || w.request.Resource != c.resource {
 		return
 	}
@@ -198,7 +198,7 @@ func (s *Server) tell(w *watch, c change) {
 	}
 	w.client.scope.After(s.Latency, "watch event", func() {
 		if !w.done {
-			w.on(event)
+			w.onEvent(event)
 		}
 	})
 }
@@ -242,8 +242,8 @@ func (c *client) Start(r *api.Request, done func(*api.Response, error)) {
 			done(resp, err)
 		}
 	}
-	if r.Within > 0 {
-		c.scope.After(r.Within, "time-out", func() { finish(nil, sim.ErrTimeout) })
+	if r.Timeout > 0 {
+		c.scope.After(r.Timeout, "time-out", func() { finish(nil, sim.ErrTimeout) })
 	}
 	c.scope.After(c.server.Latency, "request", func() {
 		if c.server.Hang != nil && c.server.Hang(r) {
@@ -255,7 +255,7 @@ func (c *client) Start(r *api.Request, done func(*api.Response, error)) {
 }
 
 func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error)) api.Cancel {
-	w := &watch{client: c, request: r, on: on, ended: ended}
+	w := &watch{client: c, request: r, onEvent: on, onEnd: ended}
 	s := c.server
 	c.scope.After(s.Latency, "watch", func() {
 		if w.done {
@@ -269,14 +269,14 @@ func (c *client) Watch(r *api.Request, on func(api.WatchEvent), ended func(error
 			}
 		}
 		from, _ := strconv.ParseInt(r.ResourceVersion, 10, 64)
-		if from < s.oldest {
+		if from < s.oldestRevision {
 			on(api.WatchEvent{Type: api.Error, Err: apierrors.NewResourceExpired("too old resource version")})
 			return
 		}
 		s.watches = append(s.watches, w)
 		for _, past := range s.history {
 			if past.revision > from {
-				s.tell(w, past)
+				s.notifyWatch(w, past)
 			}
 		}
 		if r.TimeoutSeconds > 0 {
@@ -301,7 +301,7 @@ func (s *Server) handle(r *api.Request) (*api.Response, error) {
 		return &api.Response{Status: 200, Body: "ok"}, nil
 	}
 	key := api.Key{Namespace: r.Namespace, Name: r.Name}
-	old := s.of(r.Resource)[key]
+	old := s.objectsOf(r.Resource)[key]
 	if r.Verb == api.List {
 		resp := &api.Response{ResourceVersion: strconv.FormatInt(s.Revision, 10)}
 		for _, obj := range s.List(r.Resource) {
@@ -321,7 +321,7 @@ func (s *Server) handle(r *api.Request) (*api.Response, error) {
 		return nil, apierrors.NewConflict(r.Resource.GroupResource(), r.Name, fmt.Errorf("the UID in the precondition"))
 	}
 	if r.Verb != api.Get {
-		s.note(r)
+		s.recordWrite(r)
 	}
 	switch r.Verb {
 	case api.Get:
@@ -337,16 +337,16 @@ func (s *Server) handle(r *api.Request) (*api.Response, error) {
 }
 
 func (s *Server) create(r *api.Request) (*api.Response, error) {
-	s.note(r)
+	s.recordWrite(r)
 	obj := r.Object.DeepCopyObject().(api.Object)
 	if obj.GetName() == "" {
-		s.names++
-		obj.SetName(obj.GetGenerateName() + fmt.Sprintf("%05d", s.names))
+		s.nameCounter++
+		obj.SetName(obj.GetGenerateName() + fmt.Sprintf("%05d", s.nameCounter))
 	}
 	if obj.GetNamespace() == "" && r.Resource.Namespaced {
 		obj.SetNamespace(r.Namespace)
 	}
-	if s.of(r.Resource)[api.KeyOf(obj)] != nil {
+	if s.objectsOf(r.Resource)[api.KeyOf(obj)] != nil {
 		return nil, apierrors.NewAlreadyExists(r.Resource.GroupResource(), obj.GetName())
 	}
 	obj.SetGeneration(1)

@@ -15,41 +15,41 @@ import (
 //
 // Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36).
 type Cache struct {
-	features *fwk.Features
-	nodes    map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
-	pods     map[types.UID]*podState
-	tree     nodeTree
-	images   map[string]int // number of nodes that have each image
-	counters counters
-	common   *fwk.Demands // demands of the most recently parsed pod, for sharing
-	slots    int
-	free     []int32
-	domains  map[string]*fwk.Domains // cached topology domains, by topology key
+	features    *fwk.Features
+	nodes       map[string]*fwk.NodeInfo // includes nodes that are known only from their pods
+	pods        map[types.UID]*podState
+	tree        nodeTree
+	images      map[string]int // number of nodes that have each image
+	counters    podCounters
+	lastDemands *fwk.Demands // demands of the most recently parsed pod, for sharing
+	slots       int
+	freeSlots   []int32
+	domains     map[string]*fwk.Domains // cached topology domains, by topology key
 
-	list         []*fwk.NodeInfo // all nodes, in nodeTree order
-	withAffinity []*fwk.NodeInfo
-	withAnti     []*fwk.NodeInfo
-	moved        bool // nodes were added, removed or moved to another zone since list was built
-	stale        bool // the lists of nodes with affinity pods must be rebuilt
+	list               []*fwk.NodeInfo // all nodes, in nodeTree order
+	withAffinity       []*fwk.NodeInfo
+	withAntiAffinity   []*fwk.NodeInfo
+	listStale          bool // nodes were added, removed or moved to another zone since list was built
+	affinityListsStale bool // the lists of nodes with affinity pods must be rebuilt
 }
 
 type podState struct {
 	info    *fwk.PodInfo // points to ownInfo, or to the scheduling queue's PodInfo
-	own     fwk.PodInfo
+	ownInfo fwk.PodInfo
 	node    string
 	assumed bool
 }
 
 // setInfo stores pod and demands in the podState's own PodInfo.
-func (s *podState) keep(pod *corev1.Pod, demands *fwk.Demands) {
-	s.own = fwk.PodInfo{Pod: pod, Demands: demands}
-	s.info = &s.own
+func (s *podState) setInfo(pod *corev1.Pod, demands *fwk.Demands) {
+	s.ownInfo = fwk.PodInfo{Pod: pod, Demands: demands}
+	s.info = &s.ownInfo
 }
 
 // New returns an empty cache.
 func New(features *fwk.Features) *Cache {
 	return &Cache{features: features, nodes: map[string]*fwk.NodeInfo{}, pods: map[types.UID]*podState{},
-		images: map[string]int{}, tree: newNodeTree(), counters: newCounters(),
+		images: map[string]int{}, tree: newNodeTree(), counters: newPodCounters(),
 		domains: map[string]*fwk.Domains{}}
 }
 
@@ -76,7 +76,7 @@ func (c *Cache) NodesWithAffinity() []*fwk.NodeInfo {
 // NodesWithRequiredAntiAffinity implements fwk.Handle.
 func (c *Cache) NodesWithRequiredAntiAffinity() []*fwk.NodeInfo {
 	c.refresh()
-	return c.withAnti
+	return c.withAntiAffinity
 }
 
 // ImageNodes implements fwk.Handle.
@@ -88,31 +88,31 @@ func (c *Cache) CountPods(namespace string, selector fwk.Selector) []int32 {
 }
 
 func (c *Cache) refresh() {
-	if c.moved {
-		c.arrange()
+	if c.listStale {
+		c.rebuildList()
 	}
-	if !c.stale {
+	if !c.affinityListsStale {
 		return
 	}
-	c.stale = false
+	c.affinityListsStale = false
 	c.withAffinity = nil
-	c.withAnti = nil
+	c.withAntiAffinity = nil
 	for _, info := range c.list {
 		if len(info.PodsWithAffinity) > 0 {
 			c.withAffinity = append(c.withAffinity, info)
 		}
 		if len(info.PodsWithRequiredAntiAffinity) > 0 {
-			c.withAnti = append(c.withAnti, info)
+			c.withAntiAffinity = append(c.withAntiAffinity, info)
 		}
 	}
 }
 
 // rebuildList rebuilds the node list, storing the NodeInfos contiguously in iteration order.
-func (c *Cache) arrange() {
+func (c *Cache) rebuildList() {
 	names := c.tree.list()
 	infos := make([]fwk.NodeInfo, len(names))
-	c.moved = false
-	c.stale = true
+	c.listStale = false
+	c.affinityListsStale = true
 	c.list = make([]*fwk.NodeInfo, len(names))
 	for i, name := range names {
 		info := &infos[i]
@@ -124,10 +124,10 @@ func (c *Cache) arrange() {
 
 // AddNode adds or updates a node.
 func (c *Cache) AddNode(node *corev1.Node) {
-	info := c.node(node.Name)
+	info := c.getOrCreateNode(node.Name)
 	old := info.Node()
 	if c.tree.update(old, node) {
-		c.moved = true
+		c.listStale = true
 	}
 	c.nodeChanged(old, node)
 	c.countImages(info, -1)
@@ -145,7 +145,7 @@ func (c *Cache) RemoveNode(node *corev1.Node) {
 	c.nodeChanged(node, nil)
 	c.countImages(info, -1)
 	info.SetNode(nil)
-	c.moved = true
+	c.listStale = true
 	c.dropIfEmpty(node.Name, info)
 }
 
@@ -158,12 +158,12 @@ func (c *Cache) countImages(info *fwk.NodeInfo, n int) {
 	}
 }
 
-func (c *Cache) node(name string) *fwk.NodeInfo {
+func (c *Cache) getOrCreateNode(name string) *fwk.NodeInfo {
 	info := c.nodes[name]
 	if info == nil {
 		info = &fwk.NodeInfo{}
-		if n := len(c.free); n > 0 {
-			info.Slot, c.free = c.free[n-1], c.free[:n-1]
+		if n := len(c.freeSlots); n > 0 {
+			info.Slot, c.freeSlots = c.freeSlots[n-1], c.freeSlots[:n-1]
 		} else {
 			info.Slot = int32(c.slots)
 			c.slots++
@@ -177,7 +177,7 @@ func (c *Cache) node(name string) *fwk.NodeInfo {
 func (c *Cache) dropIfEmpty(name string, info *fwk.NodeInfo) {
 	if info.Node() == nil && len(info.Pods) == 0 {
 		delete(c.nodes, name)
-		c.free = append(c.free, info.Slot)
+		c.freeSlots = append(c.freeSlots, info.Slot)
 	}
 }
 
@@ -186,13 +186,13 @@ func (c *Cache) AssumePod(info *fwk.PodInfo, node string) {
 	uid := info.Pod.UID
 	sim.Assert(c.pods[uid] == nil, "pod %s/%s is in the cache, so it cannot be assumed", info.Pod.Namespace, info.Pod.Name)
 	c.pods[uid] = &podState{info: info, node: node, assumed: true}
-	c.put(info, node)
+	c.addToNode(info, node)
 }
 
 // ForgetPod removes a pod if it is only assumed.
 func (c *Cache) ForgetPod(uid types.UID) {
 	if state := c.pods[uid]; state != nil && state.assumed {
-		c.take(uid, state)
+		c.removeFromNode(uid, state)
 	}
 }
 
@@ -216,11 +216,11 @@ func (c *Cache) AddPod(pod *corev1.Pod) {
 	switch {
 	case state == nil:
 		state = &podState{node: pod.Spec.NodeName}
-		state.keep(pod, c.PodInfo(pod).Demands)
+		state.setInfo(pod, c.PodInfo(pod).Demands)
 		c.pods[pod.UID] = state
-		c.put(state.info, state.node)
+		c.addToNode(state.info, state.node)
 	case state.node != pod.Spec.NodeName: // the pod was assumed on one node but bound to another by a different client
-		c.take(pod.UID, state)
+		c.removeFromNode(pod.UID, state)
 		c.AddPod(pod)
 	default:
 		c.replace(state, pod)
@@ -234,7 +234,7 @@ func (c *Cache) UpdatePod(pod *corev1.Pod) { c.AddPod(pod) }
 // RemovePod removes a pod from the cache.
 func (c *Cache) RemovePod(uid types.UID) {
 	if state := c.pods[uid]; state != nil {
-		c.take(uid, state)
+		c.removeFromNode(uid, state)
 	}
 }
 
@@ -242,16 +242,16 @@ func (c *Cache) RemovePod(uid types.UID) {
 func (c *Cache) replace(state *podState, pod *corev1.Pod) {
 	old := state.info.Pod
 	if !sameDemands(old, pod) {
-		c.take(pod.UID, state)
+		c.removeFromNode(pod.UID, state)
 		c.pods[pod.UID] = state
-		state.keep(pod, c.PodInfo(pod).Demands)
-		c.put(state.info, state.node)
+		state.setInfo(pod, c.PodInfo(pod).Demands)
+		c.addToNode(state.info, state.node)
 		return
 	}
 	counts := !fwk.IsTerminating(old) != !fwk.IsTerminating(pod) || !api.SameLabels(old.Labels, pod.Labels)
 	before := state.info
-	if !counts && before == &state.own { // the common case
-		state.own.Pod = pod // updating in place is safe, because nothing retains the PodInfo between events
+	if !counts && before == &state.ownInfo { // the common case
+		state.ownInfo.Pod = pod // updating in place is safe, because nothing retains the PodInfo between events
 		return
 	}
 	node := c.nodes[state.node]
@@ -259,14 +259,14 @@ func (c *Cache) replace(state *podState, pod *corev1.Pod) {
 		c.counters.count(old, node.Slot, -1)
 		c.counters.count(pod, node.Slot, 1)
 	}
-	state.keep(pod, before.Demands)
+	state.setInfo(pod, before.Demands)
 	node.ReplacePod(before, state.info)
 }
 
 // PodInfo parses a pod. It shares the Demands of the previously parsed pod if they are equal, which they usually are.
 func (c *Cache) PodInfo(pod *corev1.Pod) *fwk.PodInfo {
-	info := fwk.NewPodInfo(pod, c.features, c.common)
-	c.common = info.Demands
+	info := fwk.NewPodInfo(pod, c.features, c.lastDemands)
+	c.lastDemands = info.Demands
 	return info
 }
 
@@ -278,15 +278,15 @@ func sameDemands(old, pod *corev1.Pod) bool {
 	})
 }
 
-func (c *Cache) put(info *fwk.PodInfo, name string) {
-	node := c.node(name)
+func (c *Cache) addToNode(info *fwk.PodInfo, name string) {
+	node := c.getOrCreateNode(name)
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.AddPod(info)
 	c.affinityChanged(node, affinity, anti)
 	c.counters.count(info.Pod, node.Slot, 1)
 }
 
-func (c *Cache) take(uid types.UID, state *podState) {
+func (c *Cache) removeFromNode(uid types.UID, state *podState) {
 	node := c.nodes[state.node]
 	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.RemovePod(state.info)
@@ -301,6 +301,6 @@ func (c *Cache) take(uid types.UID, state *podState) {
 func (c *Cache) affinityChanged(node *fwk.NodeInfo, affinity, anti int) {
 	if (affinity == 0) != (len(node.PodsWithAffinity) == 0) ||
 		(anti == 0) != (len(node.PodsWithRequiredAntiAffinity) == 0) {
-		c.stale = true
+		c.affinityListsStale = true
 	}
 }

@@ -16,13 +16,13 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-func node(name, zone string) *corev1.Node {
+func makeNode(name, zone string) *corev1.Node {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelTopologyZone: zone}}}
 	n.Status.Allocatable = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4")}
 	return n
 }
 
-func pod(name, node, app string) *corev1.Pod {
+func makePod(name, node, app string) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "default", UID: types.UID(name),
 		Labels: map[string]string{"app": app}}}
 	p.Spec.NodeName = node
@@ -31,32 +31,32 @@ func pod(name, node, app string) *corev1.Pod {
 	return p
 }
 
-func names(c *Cache) (list []string) {
+func nodeNames(c *Cache) (list []string) {
 	for _, n := range c.Nodes() {
 		list = append(list, n.Name())
 	}
 	return list
 }
 
-func TestZonesTakeTurns(t *testing.T) {
+func TestNodeListInterleavesZones(t *testing.T) {
 	c := New(fwk.FeaturesOf(api.ReleaseOf(36)))
 	for _, n := range [][2]string{{"a1", "a"}, {"a2", "a"}, {"a3", "a"}, {"b1", "b"}, {"c1", "c"}, {"c2", "c"}} {
-		c.AddNode(node(n[0], n[1]))
+		c.AddNode(makeNode(n[0], n[1]))
 	}
-	assert.Equal(t, []string{"a1", "b1", "c1", "a2", "c2", "a3"}, names(c))
-	c.AddPod(pod("p", "a2", "web"))
-	c.RemoveNode(node("b1", "b"))
-	c.AddNode(node("a2", "c")) // move a2 to zone c
-	assert.Equal(t, []string{"a1", "c1", "a3", "c2", "a2"}, names(c))
-	c.AddPod(pod("q", "a2", "web"))
+	assert.Equal(t, []string{"a1", "b1", "c1", "a2", "c2", "a3"}, nodeNames(c))
+	c.AddPod(makePod("p", "a2", "web"))
+	c.RemoveNode(makeNode("b1", "b"))
+	c.AddNode(makeNode("a2", "c")) // move a2 to zone c
+	assert.Equal(t, []string{"a1", "c1", "a3", "c2", "a2"}, nodeNames(c))
+	c.AddPod(makePod("q", "a2", "web"))
 	assert.Equal(t, int64(200), c.Nodes()[4].Requested.MilliCPU, "its pods go with it")
 }
 
-func TestAssumedPodCountsUntilForgottenOrSeen(t *testing.T) {
+func TestAssumedPodCountsUntilForgottenOrConfirmed(t *testing.T) {
 	c := New(fwk.FeaturesOf(api.ReleaseOf(36)))
-	c.AddNode(node("n1", "a"))
-	c.AddNode(node("n2", "a"))
-	unbound := pod("p", "", "web")
+	c.AddNode(makeNode("n1", "a"))
+	c.AddNode(makeNode("n2", "a"))
+	unbound := makePod("p", "", "web")
 	info := c.PodInfo(unbound)
 	c.AssumePod(info, "n1")
 	assert.True(t, c.IsAssumed("p"))
@@ -64,32 +64,32 @@ func TestAssumedPodCountsUntilForgottenOrSeen(t *testing.T) {
 	c.ForgetPod("p")
 	assert.Zero(t, c.Node("n1").Requested.MilliCPU)
 	c.AssumePod(info, "n1")
-	c.AddPod(pod("p", "n1", "web"))
+	c.AddPod(makePod("p", "n1", "web"))
 	assert.False(t, c.IsAssumed("p"))
 	c.ForgetPod("p") // no effect, because the pod is no longer assumed
 	assert.Equal(t, int64(100), c.Node("n1").Requested.MilliCPU)
 	c.RemovePod("p")
 	c.AssumePod(info, "n1")
-	c.AddPod(pod("p", "n2", "web")) // another client bound the pod to a different node
+	c.AddPod(makePod("p", "n2", "web")) // another client bound the pod to a different node
 	assert.Zero(t, c.Node("n1").Requested.MilliCPU)
 	assert.Equal(t, int64(100), c.Node("n2").Requested.MilliCPU)
 }
 
-func TestPodsMayComeBeforeTheirNode(t *testing.T) {
+func TestPodCanBeAddedBeforeItsNode(t *testing.T) {
 	c := New(fwk.FeaturesOf(api.ReleaseOf(36)))
-	c.AddPod(pod("p", "n1", "web"))
+	c.AddPod(makePod("p", "n1", "web"))
 	assert.Empty(t, c.Nodes())
 	assert.Nil(t, c.Node("n1"))
-	c.AddNode(node("n1", "a"))
+	c.AddNode(makeNode("n1", "a"))
 	assert.Equal(t, int64(100), c.Node("n1").Requested.MilliCPU)
-	c.RemoveNode(node("n1", "a"))
+	c.RemoveNode(makeNode("n1", "a"))
 	assert.Empty(t, c.Nodes())
 	c.RemovePod("p")
 	assert.Empty(t, c.nodes)
 }
 
 // The incremental pod counts match a full recount after any sequence of additions, updates and deletions.
-func TestCountersAgreeWithACount(t *testing.T) {
+func TestCountersMatchFullRecount(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := New(fwk.FeaturesOf(api.ReleaseOf(36)))
 		selector := func(app string) fwk.Selector {
@@ -98,8 +98,10 @@ func TestCountersAgreeWithACount(t *testing.T) {
 		pods := map[string]*corev1.Pod{}
 		nodeName := func(r *rapid.T) string { return fmt.Sprintf("n%d", rapid.IntRange(1, 3).Draw(r, "node")) }
 		r.Repeat(map[string]func(*rapid.T){
-			"node":   func(r *rapid.T) { c.AddNode(node(nodeName(r), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone"))) },
-			"remove": func(r *rapid.T) { c.RemoveNode(node(nodeName(r), "")) },
+			"node": func(r *rapid.T) {
+				c.AddNode(makeNode(nodeName(r), rapid.SampledFrom([]string{"a", "b"}).Draw(r, "zone")))
+			},
+			"remove": func(r *rapid.T) { c.RemoveNode(makeNode(nodeName(r), "")) },
 			"ask": func(r *rapid.T) {
 				c.CountPods("default", selector(rapid.SampledFrom([]string{"web", "db"}).Draw(r, "app")))
 			},
@@ -109,7 +111,7 @@ func TestCountersAgreeWithACount(t *testing.T) {
 				if old := pods[name]; old != nil {
 					on = old.Spec.NodeName
 				}
-				p := pod(name, on, rapid.SampledFrom([]string{"web", "db"}).Draw(r, "app"))
+				p := makePod(name, on, rapid.SampledFrom([]string{"web", "db"}).Draw(r, "app"))
 				if rapid.Bool().Draw(r, "terminating") {
 					p.DeletionTimestamp = &metav1.Time{}
 				}

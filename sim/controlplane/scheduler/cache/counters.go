@@ -9,7 +9,7 @@ import (
 // podCounters maintains, for each selector used for spreading, the number of matching pods on each node. Upstream
 // recounts in parallel for every pod that it schedules. Updating the counts incrementally gives the same result at a
 // lower cost.
-type counters struct {
+type podCounters struct {
 	byKey       map[counterKey]*podCounter
 	byNamespace map[string][]*podCounter
 	order       []*podCounter // counters in creation order, for eviction
@@ -27,13 +27,13 @@ type podCounter struct {
 
 // maxCounters limits the number of cached counters, to bound memory use. A heuristic: one for each of about a thousand
 // workloads.
-const countersMax = 1024
+const maxCounters = 1024
 
-func newCounters() counters {
-	return counters{byKey: map[counterKey]*podCounter{}, byNamespace: map[string][]*podCounter{}}
+func newPodCounters() podCounters {
+	return podCounters{byKey: map[counterKey]*podCounter{}, byNamespace: map[string][]*podCounter{}}
 }
 
-func (cs *counters) table(c *Cache, namespace string, selector fwk.Selector) []int32 {
+func (cs *podCounters) table(c *Cache, namespace string, selector fwk.Selector) []int32 {
 	if selector.Empty {
 		return cs.zeros
 	}
@@ -42,7 +42,7 @@ func (cs *counters) table(c *Cache, namespace string, selector fwk.Selector) []i
 	if counter == nil {
 		counter = &podCounter{key: key, match: selector.Match, counts: make([]int32, cs.slots)}
 		for _, state := range c.pods { // any order: matching pods are only counted
-			if counter.counted(state.info.Pod) {
+			if counter.matches(state.info.Pod) {
 				counter.counts[c.nodes[state.node].Slot]++
 			}
 		}
@@ -51,8 +51,8 @@ func (cs *counters) table(c *Cache, namespace string, selector fwk.Selector) []i
 	return counter.counts
 }
 
-func (cs *counters) add(counter *podCounter) {
-	if len(cs.order) >= countersMax {
+func (cs *podCounters) add(counter *podCounter) {
+	if len(cs.order) >= maxCounters {
 		cs.drop(cs.order[0])
 		cs.order = cs.order[1:]
 	}
@@ -61,7 +61,7 @@ func (cs *counters) add(counter *podCounter) {
 	cs.byNamespace[counter.key.namespace] = append(cs.byNamespace[counter.key.namespace], counter)
 }
 
-func (cs *counters) drop(counter *podCounter) {
+func (cs *podCounters) drop(counter *podCounter) {
 	delete(cs.byKey, counter.key)
 	list := cs.byNamespace[counter.key.namespace]
 	for i := range list {
@@ -73,20 +73,20 @@ func (cs *counters) drop(counter *podCounter) {
 }
 
 // matches reports whether pod matches the counter's namespace and selector and is not being deleted.
-func (counter *podCounter) counted(pod *corev1.Pod) bool {
+func (counter *podCounter) matches(pod *corev1.Pod) bool {
 	return pod.Namespace == counter.key.namespace && !fwk.IsTerminating(pod) && counter.match(pod.Labels)
 }
 
-func (cs *counters) count(pod *corev1.Pod, slot, n int32) {
+func (cs *podCounters) count(pod *corev1.Pod, slot, n int32) {
 	for _, counter := range cs.byNamespace[pod.Namespace] {
-		if counter.counted(pod) {
+		if counter.matches(pod) {
 			counter.counts[slot] += n
 		}
 	}
 }
 
 // grow extends all count tables to the given number of slots.
-func (cs *counters) grow(slots int) {
+func (cs *podCounters) grow(slots int) {
 	if slots <= cs.slots {
 		return
 	}

@@ -13,10 +13,10 @@ func (c *Cache) Domains(key string) *fwk.Domains {
 	if d := c.domains[key]; d != nil {
 		return d
 	}
-	d := &fwk.Domains{Of: make([]int32, c.slots), Labelled: make([]bool, c.slots)}
+	d := &fwk.Domains{BySlot: make([]int32, c.slots), HasLabel: make([]bool, c.slots)}
 	numbers := map[string]int32{}
-	for i := range d.Of {
-		d.Of[i] = -1
+	for i := range d.BySlot {
+		d.BySlot[i] = -1
 	}
 	for _, node := range c.Nodes() {
 		value, has := node.Label(key)
@@ -25,7 +25,7 @@ func (c *Cache) Domains(key string) *fwk.Domains {
 			number = int32(len(numbers))
 			numbers[value] = number
 		}
-		d.Of[node.Slot], d.Labelled[node.Slot] = number, has
+		d.BySlot[node.Slot], d.HasLabel[node.Slot] = number, has
 	}
 	d.Count = len(numbers)
 	c.domains[key] = d

@@ -28,28 +28,28 @@ type Framework struct {
 
 	preEnqueue  []PreEnqueuePlugin
 	preFilter   []PreFilterPlugin
-	extensions  []extension
-	filter      []filter
+	extensions  []extensionEntry
+	filter      []filterEntry
 	filterBits  uint32 // bit mask of all filter plugins
 	postFilter  []PostFilterPlugin
 	preScore    []PreScorePlugin
-	score       []score
+	score       []scoreEntry
 	enqueue     []EnqueueExtensions
 	scores      []int64 // scratch buffer for one plugin's scores
 	totalScores []int64
 }
 
-type filter struct {
+type filterEntry struct {
 	FilterPlugin
 	bit uint32
 }
 
-type extension struct {
+type extensionEntry struct {
 	PreFilterExtensions
 	bit uint32
 }
 
-type score struct {
+type scoreEntry struct {
 	ScorePlugin
 	weight int64
 	bit    uint32
@@ -71,9 +71,9 @@ func (f *Framework) Use(plugins ...WeightedPlugin) {
 		}
 		if pl, ok := p.Plugin.(FilterPlugin); ok && !p.NoFilter {
 			f.filterBits |= 1 << len(f.filter)
-			f.filter = append(f.filter, filter{pl, 1 << len(f.filter)})
+			f.filter = append(f.filter, filterEntry{pl, 1 << len(f.filter)})
 			if ext, ok := p.Plugin.(PreFilterExtensions); ok {
-				f.extensions = append(f.extensions, extension{ext, f.filter[len(f.filter)-1].bit})
+				f.extensions = append(f.extensions, extensionEntry{ext, f.filter[len(f.filter)-1].bit})
 			}
 		}
 		if pl, ok := p.Plugin.(PostFilterPlugin); ok {
@@ -83,7 +83,7 @@ func (f *Framework) Use(plugins ...WeightedPlugin) {
 			f.preScore = append(f.preScore, pl)
 		}
 		if pl, ok := p.Plugin.(ScorePlugin); ok && p.Weight > 0 {
-			f.score = append(f.score, score{pl, p.Weight, 1 << len(f.score)})
+			f.score = append(f.score, scoreEntry{pl, p.Weight, 1 << len(f.score)})
 		}
 		if pl, ok := p.Plugin.(EnqueueExtensions); ok {
 			f.enqueue = append(f.enqueue, pl)
@@ -252,17 +252,17 @@ func (f *Framework) scoreBit(name string) uint32 {
 
 // DefaultNormalizeScore scales scores so that the highest becomes maxScore. If reverse is true, it then subtracts each
 // from maxScore.
-func DefaultNormalizeScore(most int64, reverse bool, scores []int64) {
+func DefaultNormalizeScore(maxScore int64, reverse bool, scores []int64) {
 	highest := int64(0)
 	for _, s := range scores {
 		highest = max(highest, s)
 	}
 	for i, s := range scores {
 		if highest > 0 {
-			s = most * s / highest
+			s = maxScore * s / highest
 		}
 		if reverse {
-			s = most - s
+			s = maxScore - s
 		}
 		scores[i] = s
 	}
@@ -284,7 +284,7 @@ func (d *Diagnosis) AddPluginStatus(s *Status) {
 }
 
 // FitMessage returns the failure message for a pod that fits on none of the nodes, with the number of nodes per reason
-// (framework.FitError.Error, K@1.25, K@1.26, K@1.28, K@1.29, v1.36).
+// (framework.FitError.Error, v1.25, v1.26, v1.28, v1.29, v1.36).
 func (d *Diagnosis) FitMessage(nodes int, f *Features) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "0/%d nodes are available:", nodes)
@@ -296,7 +296,7 @@ func (d *Diagnosis) FitMessage(nodes int, f *Features) string {
 			b.WriteString(" " + strings.Join(reasons, ", ") + ".")
 		}
 	}
-	if d.PostFilterMsg != "" && f.PreemptionSaid {
+	if d.PostFilterMsg != "" && f.ReportPreemption {
 		b.WriteString(" " + d.PostFilterMsg)
 		if 26 <= f.Minor && f.Minor < 29 { // these releases add a period even if the message already ends with one
 			b.WriteString(".")
@@ -314,7 +314,7 @@ func (d *Diagnosis) reasons(nodes int) []string {
 			}
 		}
 	}
-	if rest := nodes - d.NodeToStatus.mentions; rest > 0 {
+	if rest := nodes - d.NodeToStatus.numSet; rest > 0 {
 		for _, reason := range d.NodeToStatus.absent.Reasons {
 			counts[reason] += rest
 		}

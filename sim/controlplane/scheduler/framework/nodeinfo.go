@@ -14,7 +14,7 @@ import (
 type NodeInfo struct {
 	node          *corev1.Node
 	taints        []corev1.Taint // the node's NoSchedule and NoExecute taints
-	soft          bool           // the node has a PreferNoSchedule taint
+	hasSoftTaints bool           // the node has a PreferNoSchedule taint
 	unschedulable bool
 	full          bool // the node has reached its pod limit
 
@@ -24,8 +24,8 @@ type NodeInfo struct {
 	Order int32
 	// FitScore caches the node's NodeResourcesFit score for pods with the demands FitScoreFor, which is reset to nil when
 	// the node changes. Pods of one template are usually scheduled in a row, and few nodes change in between.
-	Free    int64
-	FreeFor *Demands
+	FitScore    int64
+	FitScoreFor *Demands
 
 	name             string
 	Pods             []*PodInfo
@@ -38,13 +38,13 @@ type NodeInfo struct {
 	UsedPorts                    []HostPort
 	Images                       map[string]int64 // image sizes in bytes, by image name
 
-	hostname label
-	zone     label
+	hostname cachedLabel
+	zone     cachedLabel
 }
 
-type label struct {
-	value string
-	has   bool
+type cachedLabel struct {
+	value   string
+	present bool
 }
 
 // NewNodeInfo returns a NodeInfo with the given pods. Call SetNode to set its node.
@@ -71,23 +71,23 @@ func (n *NodeInfo) IsFull() bool { return n.full }
 // SetNode updates the Node object. node is nil if it has been deleted.
 func (n *NodeInfo) SetNode(node *corev1.Node) {
 	old := n.node
-	n.node, n.FreeFor = node, nil
+	n.node, n.FitScoreFor = node, nil
 	if node == nil {
 		n.Allocatable, n.Images = Resource{}, nil
-		n.lookForRoom()
+		n.updateFull()
 		return
 	}
 	if old == nil || !SameResources(old.Status.Allocatable, node.Status.Allocatable) {
 		n.Allocatable = NewResource(node.Status.Allocatable)
-		n.lookForRoom()
+		n.updateFull()
 	}
-	n.hostname.value, n.hostname.has = node.Labels[corev1.LabelHostname]
-	n.zone.value, n.zone.has = node.Labels[corev1.LabelTopologyZone]
+	n.hostname.value, n.hostname.present = node.Labels[corev1.LabelHostname]
+	n.zone.value, n.zone.present = node.Labels[corev1.LabelTopologyZone]
 	n.name, n.unschedulable = node.Name, node.Spec.Unschedulable
-	n.taints, n.soft = nil, false
+	n.taints, n.hasSoftTaints = nil, false
 	for _, taint := range node.Spec.Taints {
 		if taint.Effect == corev1.TaintEffectPreferNoSchedule {
-			n.soft = true
+			n.hasSoftTaints = true
 			continue
 		}
 		// Intern the strings so that they stay in the CPU cache: every pod is compared with the taints of every node in a
@@ -124,9 +124,9 @@ func SameResources(a, b corev1.ResourceList) bool {
 func (n *NodeInfo) Label(key string) (value string, has bool) {
 	switch key {
 	case corev1.LabelHostname:
-		return n.hostname.value, n.hostname.has
+		return n.hostname.value, n.hostname.present
 	case corev1.LabelTopologyZone:
-		return n.zone.value, n.zone.has
+		return n.zone.value, n.zone.present
 	}
 	value, has = n.node.Labels[key]
 	return value, has
@@ -134,12 +134,12 @@ func (n *NodeInfo) Label(key string) (value string, has bool) {
 
 // UntoleratedTaint returns the node's first NoSchedule or NoExecute taint that tolerations do not tolerate, and whether
 // there is one.
-func (n *NodeInfo) Repels(tolerations []corev1.Toleration) (*corev1.Taint, bool) {
+func (n *NodeInfo) UntoleratedTaint(tolerations []corev1.Toleration) (*corev1.Taint, bool) {
 	return FindUntoleratedTaint(n.taints, tolerations)
 }
 
 // HasSoftTaints reports whether the node has a PreferNoSchedule taint.
-func (n *NodeInfo) HasSoftTaints() bool { return n.soft }
+func (n *NodeInfo) HasSoftTaints() bool { return n.hasSoftTaints }
 
 // AddPod adds a pod to the node and its totals.
 func (n *NodeInfo) AddPod(pod *PodInfo) {
@@ -150,21 +150,21 @@ func (n *NodeInfo) AddPod(pod *PodInfo) {
 	if len(pod.RequiredAntiAffinity) > 0 {
 		n.PodsWithRequiredAntiAffinity = append(n.PodsWithRequiredAntiAffinity, pod)
 	}
-	n.count(pod, 1)
+	n.updateTotals(pod, 1)
 	n.UsedPorts = append(n.UsedPorts, pod.HostPorts...)
 }
 
 // RemovePod removes a pod from the node and its totals. The pod must be on the node.
 func (n *NodeInfo) RemovePod(pod *PodInfo) {
 	i := slices.Index(n.Pods, pod)
-	n.Pods = without(n.Pods, i)
+	n.Pods = swapRemove(n.Pods, i)
 	if j := slices.Index(n.PodsWithAffinity, pod); j >= 0 {
-		n.PodsWithAffinity = without(n.PodsWithAffinity, j)
+		n.PodsWithAffinity = swapRemove(n.PodsWithAffinity, j)
 	}
 	if j := slices.Index(n.PodsWithRequiredAntiAffinity, pod); j >= 0 {
-		n.PodsWithRequiredAntiAffinity = without(n.PodsWithRequiredAntiAffinity, j)
+		n.PodsWithRequiredAntiAffinity = swapRemove(n.PodsWithRequiredAntiAffinity, j)
 	}
-	n.count(pod, -1)
+	n.updateTotals(pod, -1)
 	for _, port := range pod.HostPorts {
 		if j := slices.Index(n.UsedPorts, port); j >= 0 {
 			n.UsedPorts = slices.Delete(slices.Clone(n.UsedPorts), j, j+1)
@@ -181,18 +181,18 @@ func (n *NodeInfo) ReplacePod(old, pod *PodInfo) {
 	}
 }
 
-func without(list []*PodInfo, i int) []*PodInfo {
+func swapRemove(list []*PodInfo, i int) []*PodInfo {
 	last := len(list) - 1
 	list[i] = list[last]
 	list[last] = nil
 	return list[:last]
 }
 
-func (n *NodeInfo) lookForRoom() { n.full = int64(len(n.Pods)) >= n.Allocatable.AllowedPodNumber }
+func (n *NodeInfo) updateFull() { n.full = int64(len(n.Pods)) >= n.Allocatable.AllowedPodNumber }
 
-func (n *NodeInfo) count(pod *PodInfo, sign int64) {
-	n.FreeFor = nil
-	n.lookForRoom()
+func (n *NodeInfo) updateTotals(pod *PodInfo, sign int64) {
+	n.FitScoreFor = nil
+	n.updateFull()
 	n.Requested.Add(&pod.Requests, sign)
 	n.NonZeroRequested.Add(&pod.NonZero, sign)
 }

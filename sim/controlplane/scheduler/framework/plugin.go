@@ -141,7 +141,7 @@ const (
 	InterPodAffinityFilter
 	InterPodAffinityScore
 	SelectorSpreadScore
-	stateKeys
+	numStateKeys
 )
 
 // StateData is data that a plugin stores for the duration of one scheduling cycle.
@@ -149,7 +149,7 @@ type StateData interface{ Clone() StateData }
 
 // CycleState holds the plugins' data for one scheduling cycle.
 type CycleState struct {
-	data       [stateKeys]StateData
+	data       [numStateKeys]StateData
 	skipFilter uint32 // bit mask of the filter plugins to skip
 	skipScore  uint32
 }
@@ -176,13 +176,13 @@ func (s *CycleState) Clone() *CycleState {
 type NodeToStatus struct {
 	nodes    []*NodeInfo
 	statuses []*Status
-	mentions int
+	numSet   int
 	absent   *Status
 }
 
 // Reset clears all statuses and sets the list of nodes that they refer to.
 func (m *NodeToStatus) Reset(nodes []*NodeInfo) {
-	m.nodes, m.mentions = nodes, 0
+	m.nodes, m.numSet = nodes, 0
 	m.absent = unresolvable
 	m.statuses = slices.Grow(m.statuses[:0], len(nodes))[:len(nodes)]
 	clear(m.statuses)
@@ -193,7 +193,7 @@ var unresolvable = &Status{Code: UnschedulableAndUnresolvable}
 // Set records why the i-th node was rejected.
 func (m *NodeToStatus) Set(i int32, s *Status) {
 	if m.statuses[i] == nil {
-		m.mentions++
+		m.numSet++
 	}
 	m.statuses[i] = s
 }
@@ -202,7 +202,7 @@ func (m *NodeToStatus) Set(i int32, s *Status) {
 func (m *NodeToStatus) SetAbsent(s *Status) { m.absent = s }
 
 // Len returns the number of nodes that have a status of their own.
-func (m *NodeToStatus) Len() int { return m.mentions }
+func (m *NodeToStatus) Len() int { return m.numSet }
 
 // At returns the status of the i-th node.
 func (m *NodeToStatus) At(i int32) *Status {
@@ -245,8 +245,8 @@ type Handle interface {
 // Domains numbers the topology domains of one label key. A node without the label belongs to the domain of the empty
 // value. The slices are indexed by NodeInfo.Slot.
 type Domains struct {
-	Of       []int32 // domain number of each node; -1 for an unused slot
-	Labelled []bool
+	BySlot   []int32 // domain number of each node; -1 for an unused slot
+	HasLabel []bool
 	Count    int
 }
 

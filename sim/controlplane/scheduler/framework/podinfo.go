@@ -82,15 +82,15 @@ func demandsOf(pod *corev1.Pod, features *Features) Demands {
 
 // Same reports whether d and other have equal resource requests and no other requirements, which is the common case.
 func (d *Demands) Same(other *Demands) bool {
-	return d.plain() && other.plain() && d.Requests.same(&other.Requests) && d.NonZero.same(&other.NonZero)
+	return d.hasOnlyRequests() && other.hasOnlyRequests() && d.Requests.equal(&other.Requests) && d.NonZero.equal(&other.NonZero)
 }
 
 // hasOnlyRequests reports whether d has no requirements other than resource requests.
-func (d *Demands) plain() bool {
+func (d *Demands) hasOnlyRequests() bool {
 	return len(d.HostPorts)+len(d.PreferredNode) == 0 && d.RequiredNode == nil && !d.hasAffinity()
 }
 
-func (r *Resource) same(other *Resource) bool {
+func (r *Resource) equal(other *Resource) bool {
 	return r.MilliCPU == other.MilliCPU && r.Memory == other.Memory && r.EphemeralStorage == other.EphemeralStorage &&
 		r.AllowedPodNumber == other.AllowedPodNumber && len(r.Scalar)+len(other.Scalar) == 0
 }

@@ -41,7 +41,7 @@ func NewResource(list corev1.ResourceList) Resource {
 }
 
 // Get returns the amount of the named resource.
-func (r *Resource) Of(name corev1.ResourceName) int64 {
+func (r *Resource) Get(name corev1.ResourceName) int64 {
 	switch name {
 	case corev1.ResourceCPU:
 		return r.MilliCPU
@@ -71,17 +71,17 @@ func (r *Resource) Add(other *Resource, sign int64) {
 	r.Memory += sign * other.Memory
 	r.EphemeralStorage += sign * other.EphemeralStorage
 	for _, s := range other.Scalar {
-		r.set(s.Name, r.Of(s.Name)+sign*s.Quantity)
+		r.set(s.Name, r.Get(s.Name)+sign*s.Quantity)
 	}
 }
 
 // setMax sets each amount to the larger of its own value and that in other.
-func (r *Resource) raise(other *Resource) {
+func (r *Resource) setMax(other *Resource) {
 	r.MilliCPU = max(r.MilliCPU, other.MilliCPU)
 	r.Memory = max(r.Memory, other.Memory)
 	r.EphemeralStorage = max(r.EphemeralStorage, other.EphemeralStorage)
 	for _, s := range other.Scalar {
-		r.set(s.Name, max(r.Of(s.Name), s.Quantity))
+		r.set(s.Name, max(r.Get(s.Name), s.Quantity))
 	}
 }
 
@@ -126,16 +126,16 @@ func valueOf(name corev1.ResourceName, quantity resource.Quantity) int64 {
 // PodRequests returns a pod's total requests: the larger of the sum of its containers and its largest init container,
 // including the sidecars that run at that time, plus overhead (component-helpers resource/helpers.go PodRequests,
 // v0.36). If useDefaults is true, missing CPU and memory requests count as the defaults.
-func PodRequests(spec *corev1.PodSpec, features *Features, missing bool) Resource {
+func PodRequests(spec *corev1.PodSpec, features *Features, useDefaults bool) Resource {
 	var total Resource
 	for i := range spec.Containers {
-		request := containerRequests(&spec.Containers[i], missing)
+		request := containerRequests(&spec.Containers[i], useDefaults)
 		total.Add(&request, 1)
 	}
 	var sidecars, init Resource
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
-		request := containerRequests(c, missing)
+		request := containerRequests(c, useDefaults)
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
 			total.Add(&request, 1)
 			sidecars.Add(&request, 1)
@@ -143,9 +143,9 @@ func PodRequests(spec *corev1.PodSpec, features *Features, missing bool) Resourc
 		} else {
 			request.Add(&sidecars, 1)
 		}
-		init.raise(&request)
+		init.setMax(&request)
 	}
-	total.raise(&init)
+	total.setMax(&init)
 	if features.PodLevelResources && spec.Resources != nil {
 		for name, quantity := range spec.Resources.Requests { // any order: each resource is set independently
 			total.set(name, valueOf(name, quantity))
@@ -158,9 +158,9 @@ func PodRequests(spec *corev1.PodSpec, features *Features, missing bool) Resourc
 	return total
 }
 
-func containerRequests(c *corev1.Container, missing bool) Resource {
+func containerRequests(c *corev1.Container, useDefaults bool) Resource {
 	r := NewResource(c.Resources.Requests)
-	if missing {
+	if useDefaults {
 		if _, says := c.Resources.Requests[corev1.ResourceCPU]; !says {
 			r.MilliCPU = DefaultMilliCPURequest
 		}

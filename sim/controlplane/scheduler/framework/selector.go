@@ -21,7 +21,7 @@ func FindUntoleratedTaint(taints []corev1.Taint, tolerations []corev1.Toleration
 		if taint.Effect != corev1.TaintEffectNoSchedule && taint.Effect != corev1.TaintEffectNoExecute {
 			continue
 		}
-		if api.Tolerating(tolerations, taint) == nil {
+		if api.FindToleration(tolerations, taint) == nil {
 			return taint, true
 		}
 	}
@@ -30,9 +30,9 @@ func FindUntoleratedTaint(taints []corev1.Taint, tolerations []corev1.Toleration
 
 // RequiredNodeAffinity is a pod's parsed nodeSelector and required node affinity. A nil value matches every node.
 type RequiredNodeAffinity struct {
-	labels map[string]string
-	terms  []nodeSelectorTerm // if hasAffinity is set and terms is empty, no node matches
-	has    bool               // the pod has a required node affinity
+	labels      map[string]string
+	terms       []nodeSelectorTerm // if hasAffinity is set and terms is empty, no node matches
+	hasAffinity bool               // the pod has a required node affinity
 }
 
 type nodeSelectorTerm struct {
@@ -50,7 +50,7 @@ func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
 	}
 	a := &RequiredNodeAffinity{labels: spec.NodeSelector}
 	if required != nil {
-		a.has = true
+		a.hasAffinity = true
 		for i := range required.NodeSelectorTerms {
 			if t, ok := parseTerm(&required.NodeSelectorTerms[i]); ok {
 				a.terms = append(a.terms, t)
@@ -62,7 +62,7 @@ func NewRequiredNodeAffinity(spec *corev1.PodSpec) *RequiredNodeAffinity {
 
 // CanAccessVolume reports whether node satisfies the volume's node affinity (component-helpers storage/volume
 // CheckNodeAffinity, v0.36).
-func ReachesVolume(node *corev1.Node, volume *corev1.PersistentVolume) bool {
+func CanAccessVolume(node *corev1.Node, volume *corev1.PersistentVolume) bool {
 	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return true
 	}
@@ -87,7 +87,7 @@ func (a *RequiredNodeAffinity) Match(node *corev1.Node) bool {
 			return false
 		}
 	}
-	if !a.has {
+	if !a.hasAffinity {
 		return true
 	}
 	for i := range a.terms {
@@ -106,7 +106,7 @@ func parseTerm(term *corev1.NodeSelectorTerm) (t nodeSelectorTerm, ok bool) {
 	if len(term.MatchExpressions) > 0 {
 		t.labels = labels.NewSelector()
 		for _, e := range term.MatchExpressions {
-			requirement, err := labels.NewRequirement(e.Key, operators(e.Operator), e.Values)
+			requirement, err := labels.NewRequirement(e.Key, selectionOperator(e.Operator), e.Values)
 			if err != nil {
 				t.invalid = true
 				return t, true
@@ -133,7 +133,7 @@ func parseTerm(term *corev1.NodeSelectorTerm) (t nodeSelectorTerm, ok bool) {
 	return t, true
 }
 
-func operators(op corev1.NodeSelectorOperator) selection.Operator {
+func selectionOperator(op corev1.NodeSelectorOperator) selection.Operator {
 	switch op {
 	case corev1.NodeSelectorOpIn:
 		return selection.In

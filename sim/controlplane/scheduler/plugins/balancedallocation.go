@@ -14,7 +14,7 @@ import (
 type BalancedAllocation struct{ features *fwk.Features }
 
 // fullUtilization is a utilization of 100%. Utilization is a fixed-point number in billionths.
-const whole = 1_000_000_000
+const fullUtilization = 1_000_000_000
 
 var skipBalanced = fwk.NewStatus(fwk.Skip, balancedAllocation)
 
@@ -39,38 +39,38 @@ func (pl *BalancedAllocation) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *f
 		memory = pod.NonZero.Memory
 	}
 	if pl.features.BalancedDistance {
-		c, m := share(used.MilliCPU+cpu, has.MilliCPU), share(used.Memory+memory, has.Memory)
-		if c >= whole || m >= whole {
+		c, m := utilization(used.MilliCPU+cpu, has.MilliCPU), utilization(used.Memory+memory, has.Memory)
+		if c >= fullUtilization || m >= fullUtilization {
 			return 0
 		}
-		return (whole - distance(c, m)) * pl.features.MaxNodeScore / whole
+		return (fullUtilization - absDiff(c, m)) * pl.features.MaxNodeScore / fullUtilization
 	}
-	with := balance(used.MilliCPU+cpu, used.Memory+memory, has)
+	with := balanceScore(used.MilliCPU+cpu, used.Memory+memory, has)
 	if !pl.features.BalancedChange {
 		return with
 	}
-	without := balance(used.MilliCPU, used.Memory, has)
+	without := balanceScore(used.MilliCPU, used.Memory, has)
 	return fwk.MaxNodeScore/2 + (fwk.MaxNodeScore/2+with-without)/2
 }
 
 // balanceScore returns 100 minus the standard deviation, in percent, of the CPU and memory utilization. For two values,
 // that is half their difference.
-func balance(cpu, memory int64, has *fwk.Resource) int64 {
+func balanceScore(cpu, memory int64, has *fwk.Resource) int64 {
 	if has.MilliCPU == 0 || has.Memory == 0 {
 		return fwk.MaxNodeScore
 	}
-	d := distance(share(cpu, has.MilliCPU), share(memory, has.Memory))
-	return (2*whole - d) * fwk.MaxNodeScore / (2 * whole)
+	d := absDiff(utilization(cpu, has.MilliCPU), utilization(memory, has.Memory))
+	return (2*fullUtilization - d) * fwk.MaxNodeScore / (2 * fullUtilization)
 }
 
-func distance(a, b int64) int64 { return max(a-b, b-a) }
+func absDiff(a, b int64) int64 { return max(a-b, b-a) }
 
 // utilization returns part as a fraction of capacity, capped at fullUtilization.
-func share(part, capacity int64) int64 {
+func utilization(part, capacity int64) int64 {
 	if part >= capacity {
-		return whole
+		return fullUtilization
 	}
-	high, low := bits.Mul64(uint64(max(part, 0)), whole)
+	high, low := bits.Mul64(uint64(max(part, 0)), fullUtilization)
 	quotient, _ := bits.Div64(high, low, uint64(capacity))
 	return int64(quotient)
 }

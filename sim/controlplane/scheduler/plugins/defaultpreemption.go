@@ -30,11 +30,11 @@ const (
 )
 
 var (
-	noVictims = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusNoVictims = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
 		"No preemption victims found for incoming pod")
-	notHelpful = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusPreemptionNotHelpful = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
 		"Preemption is not helpful for scheduling")
-	preempting = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
+	statusPreempting = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, defaultPreemption,
 		"waiting for the preemption for this pod to be finished")
 )
 
@@ -49,7 +49,7 @@ func (pl *DefaultPreemption) Name() string { return defaultPreemption }
 // PreEnqueue keeps a pod out of the active queue while its victims are being deleted.
 func (pl *DefaultPreemption) PreEnqueue(pod *corev1.Pod) *fwk.Status {
 	if pl.features.AsyncPreemption && pl.Listers.Preempting(pod) {
-		return preempting
+		return statusPreempting
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ type candidate struct {
 // PostFilter implements fwk.PostFilterPlugin.
 func (pl *DefaultPreemption) PostFilter(state *fwk.CycleState, pod *fwk.PodInfo, m *fwk.NodeToStatus) (
 	*fwk.PostFilterResult, *fwk.Status) {
-	if why := pl.ineligible(pod.Pod, m); why != "" {
+	if why := pl.ineligibleReason(pod.Pod, m); why != "" {
 		return nil, pl.unschedulable(why)
 	}
 	nodes := pl.Nodes()
@@ -84,7 +84,7 @@ func (pl *DefaultPreemption) PostFilter(state *fwk.CycleState, pod *fwk.PodInfo,
 	statuses.Reset(nodes)
 	candidates := pl.findCandidates(state, pod, m, &statuses)
 	if len(candidates) == 0 {
-		statuses.SetAbsent(notHelpful)
+		statuses.SetAbsent(statusPreemptionNotHelpful)
 		d := fwk.Diagnosis{NodeToStatus: &statuses}
 		return &fwk.PostFilterResult{}, pl.unschedulable(d.FitMessage(len(nodes), pl.features))
 	}
@@ -97,7 +97,7 @@ func (pl *DefaultPreemption) unschedulable(why string) *fwk.Status {
 }
 
 // ineligibleReason returns why a pod may not preempt now, or "" if it may.
-func (pl *DefaultPreemption) ineligible(pod *corev1.Pod, m *fwk.NodeToStatus) string {
+func (pl *DefaultPreemption) ineligibleReason(pod *corev1.Pod, m *fwk.NodeToStatus) string {
 	if pod.Spec.PreemptionPolicy != nil && *pod.Spec.PreemptionPolicy == corev1.PreemptNever {
 		return "not eligible due to preemptionPolicy=Never."
 	}
@@ -106,11 +106,11 @@ func (pl *DefaultPreemption) ineligible(pod *corev1.Pod, m *fwk.NodeToStatus) st
 		return ""
 	}
 	node := pl.Node(nominated)
-	if node == nil || pl.features.LostNominationsEnd && m.At(node.Order).Code == fwk.UnschedulableAndUnresolvable {
+	if node == nil || pl.features.AbandonUnresolvableNomination && m.At(node.Order).Code == fwk.UnschedulableAndUnresolvable {
 		return ""
 	}
 	for _, other := range node.Pods {
-		if fwk.Priority(other.Pod) < fwk.Priority(pod) && pl.terminating(other.Pod) {
+		if fwk.Priority(other.Pod) < fwk.Priority(pod) && pl.isTerminatingVictim(other.Pod) {
 			return "not eligible due to a terminating pod on the nominated node."
 		}
 	}
@@ -119,11 +119,11 @@ func (pl *DefaultPreemption) ineligible(pod *corev1.Pod, m *fwk.NodeToStatus) st
 
 // isTerminatingVictim reports whether pod is terminating because it was preempted. Before v1.27, any terminating pod
 // counts.
-func (pl *DefaultPreemption) terminating(pod *corev1.Pod) bool {
+func (pl *DefaultPreemption) isTerminatingVictim(pod *corev1.Pod) bool {
 	if pod.DeletionTimestamp == nil {
 		return false
 	}
-	if !pl.features.OwnVictimsOnly {
+	if !pl.features.WaitForPreemptedOnly {
 		return true
 	}
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -177,7 +177,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 		}
 	}
 	if len(potential) == 0 {
-		return nil, 0, noVictims
+		return nil, 0, statusNoVictims
 	}
 	remove := func(p *fwk.PodInfo) {
 		node.RemovePod(p)
@@ -190,7 +190,7 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 		return nil, 0, s
 	}
 	slices.SortStableFunc(potential, pl.moreImportant)
-	violating, harmless := splitByBudgets(potential, budgets)
+	violating, harmless := splitByPDBViolation(potential, budgets)
 	reprieve := func(p *fwk.PodInfo) bool {
 		node.AddPod(p)
 		pl.RunPreFilterExtensionAddPod(state, pod, p, node)
@@ -242,7 +242,7 @@ func (pl *DefaultPreemption) startTime(pod *corev1.Pod) int64 {
 }
 
 // splitByPDBViolation splits pods into those whose eviction would violate a PDB and the rest.
-func splitByBudgets(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget) (violating, harmless []*fwk.PodInfo) {
+func splitByPDBViolation(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget) (violating, harmless []*fwk.PodInfo) {
 	allowed := make([]int32, len(budgets))
 	for i, budget := range budgets {
 		allowed[i] = budget.Status.DisruptionsAllowed
@@ -250,7 +250,7 @@ func splitByBudgets(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget
 	for _, p := range pods {
 		violates := false
 		for i, budget := range budgets {
-			if !guards(budget, p.Pod) {
+			if !countsAgainstPDB(budget, p.Pod) {
 				continue
 			}
 			allowed[i]--
@@ -265,7 +265,7 @@ func splitByBudgets(pods []*fwk.PodInfo, budgets []*policyv1.PodDisruptionBudget
 	return violating, harmless
 }
 
-func guards(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+func countsAgainstPDB(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
 	if budget.Namespace != pod.Namespace || len(pod.Labels) == 0 {
 		return false
 	}

@@ -35,7 +35,7 @@ func (pl ImageLocality) PreScore(_ *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.N
 	spec := &pod.Pod.Spec
 	for _, containers := range [...][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range containers {
-			if pl.ImageNodes(tagged(containers[i].Image)) > 0 {
+			if pl.ImageNodes(normalizedImageName(containers[i].Image)) > 0 {
 				return nil
 			}
 		}
@@ -48,16 +48,16 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 	spec := &pod.Pod.Spec
 	sum, images := int64(0), int64(len(spec.Containers))
 	for i := range spec.Containers {
-		sum += pl.scaled(spec.Containers[i].Image, node)
+		sum += pl.scaledSize(spec.Containers[i].Image, node)
 	}
 	if pl.features.InitImages {
 		images += int64(len(spec.InitContainers))
 		for i := range spec.InitContainers {
-			sum += pl.scaled(spec.InitContainers[i].Image, node)
+			sum += pl.scaledSize(spec.InitContainers[i].Image, node)
 		}
 	}
-	if pl.features.ImagesOfAnySpread {
-		return imageBucket(sum)
+	if pl.features.IgnoreImageSpread {
+		return legacyImageScore(sum)
 	}
 	most := int64(imageThresholdMax)
 	if pl.features.ImagesPerContainer {
@@ -67,9 +67,9 @@ func (pl ImageLocality) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.Nod
 	return pl.features.MaxNodeScore * (sum - imageThresholdMin) / (most - imageThresholdMin)
 }
 
-// legacyImageScore returns the v1.11 score for a total image size (K@1.11:algorithm/priorities/image_locality.go
+// legacyImageScore returns the v1.11 score for a total image size (v1.11 algorithm/priorities/image_locality.go
 // calculateScoreFromSize).
-func imageBucket(sum int64) int64 {
+func legacyImageScore(sum int64) int64 {
 	switch {
 	case sum < imageThresholdMin:
 		return 0
@@ -80,7 +80,7 @@ func imageBucket(sum int64) int64 {
 }
 
 // normalizedImageName adds the :latest tag to an untagged image, to match the names that nodes report.
-func tagged(image string) string {
+func normalizedImageName(image string) string {
 	if strings.LastIndex(image, ":") <= strings.LastIndex(image, "/") {
 		image += ":latest"
 	}
@@ -89,13 +89,13 @@ func tagged(image string) string {
 
 // scaledSize returns the image's size on node, scaled by the fraction of nodes that have it, so that pods do not pile
 // up on a few nodes.
-func (pl ImageLocality) scaled(image string, node *fwk.NodeInfo) int64 {
-	image = tagged(image)
+func (pl ImageLocality) scaledSize(image string, node *fwk.NodeInfo) int64 {
+	image = normalizedImageName(image)
 	size, has := node.Images[image]
 	if !has {
 		return 0
 	}
-	if pl.features.ImagesOfAnySpread {
+	if pl.features.IgnoreImageSpread {
 		return size
 	}
 	return size * int64(pl.ImageNodes(image)) / int64(len(pl.Nodes()))

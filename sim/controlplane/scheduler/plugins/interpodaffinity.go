@@ -19,7 +19,7 @@ type InterPodAffinity struct {
 	listers  *fwk.Listers
 	features *fwk.Features
 
-	notNear, tooNear, refused *fwk.Status
+	affinityMismatch, antiAffinityMismatch, existingAntiAffinityMismatch *fwk.Status
 }
 
 // hardPodAffinityWeight is the scoring weight of an existing pod's required affinity (apis/config/v1/defaults.go).
@@ -36,13 +36,13 @@ func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 		return fwk.NewStatus(code, interPodAffinity, reason)
 	}
 	unresolvable := fwk.UnschedulableAndUnresolvable
-	if f.Minor < 12 { // before v1.12, preemption still tried such nodes (K@1.11, K@1.12:pkg/scheduler/core/generic_scheduler.go nodesWherePreemptionMightHelp)
+	if f.Minor < 12 { // before v1.12, preemption still tried such nodes (v1.11, v1.12 pkg/scheduler/core/generic_scheduler.go nodesWherePreemptionMightHelp)
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
-		notNear: status(unresolvable, "node(s) didn't match pod affinity rules"),
-		tooNear: status(fwk.Unschedulable, "node(s) didn't match pod anti-affinity rules"),
-		refused: status(fwk.Unschedulable, "node(s) didn't satisfy existing pods anti-affinity rules")}
+		affinityMismatch:             status(unresolvable, "node(s) didn't match pod affinity rules"),
+		antiAffinityMismatch:         status(fwk.Unschedulable, "node(s) didn't match pod anti-affinity rules"),
+		existingAntiAffinityMismatch: status(fwk.Unschedulable, "node(s) didn't satisfy existing pods anti-affinity rules")}
 }
 
 // Name implements fwk.Plugin.
@@ -75,41 +75,41 @@ func (m termCounts) clone() termCounts {
 
 // affinityFilterState is the state that InterPodAffinity's PreFilter computes for its Filter.
 type affinityFilterState struct {
-	affinity, anti   []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
-	namespaceLabels  map[string]string  // labels of the pod's namespace
-	refusing         termCounts         // existing pods whose anti-affinity matches the pod
-	wanted, unwanted termCounts         // existing pods that match the pod's affinity and anti-affinity terms
+	affinity, antiAffinity             []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
+	namespaceLabels                    map[string]string  // labels of the pod's namespace
+	existingAntiAffinityCounts         termCounts         // existing pods whose anti-affinity matches the pod
+	affinityCounts, antiAffinityCounts termCounts         // existing pods that match the pod's affinity and anti-affinity terms
 }
 
 // Clone implements fwk.StateData.
 func (s *affinityFilterState) Clone() fwk.StateData {
 	c := *s
-	c.refusing = s.refusing.clone()
-	c.wanted = s.wanted.clone()
-	c.unwanted = s.unwanted.clone()
+	c.existingAntiAffinityCounts = s.existingAntiAffinityCounts.clone()
+	c.affinityCounts = s.affinityCounts.clone()
+	c.antiAffinityCounts = s.antiAffinityCounts.clone()
 	return &c
 }
 
 // count adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
 func (s *affinityFilterState) count(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
-	s.countRefusing(pod, existing, node, n)
+	s.countExistingAntiAffinity(pod, existing, node, n)
 	if fwk.MatchesAll(s.affinity, existing.Pod, nil) {
 		for i := range s.affinity {
-			s.wanted.add(node, s.affinity[i].TopologyKey, n)
+			s.affinityCounts.add(node, s.affinity[i].TopologyKey, n)
 		}
 	}
-	for i := range s.anti {
-		if s.anti[i].Matches(existing.Pod, nil) {
-			s.unwanted.add(node, s.anti[i].TopologyKey, n)
+	for i := range s.antiAffinity {
+		if s.antiAffinity[i].Matches(existing.Pod, nil) {
+			s.antiAffinityCounts.add(node, s.antiAffinity[i].TopologyKey, n)
 		}
 	}
 }
 
-func (s *affinityFilterState) countRefusing(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
+func (s *affinityFilterState) countExistingAntiAffinity(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
 	for i := range existing.RequiredAntiAffinity {
 		term := &existing.RequiredAntiAffinity[i]
 		if term.Matches(pod.Pod, s.namespaceLabels) {
-			s.refusing.add(node, term.TopologyKey, n)
+			s.existingAntiAffinityCounts.add(node, term.TopologyKey, n)
 		}
 	}
 }
@@ -121,26 +121,26 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 	if len(refusers) == 0 && !own {
 		return nil, skipAffinity
 	}
-	s := &affinityFilterState{affinity: pl.resolve(pod.RequiredAffinity), anti: pl.resolve(pod.RequiredAntiAffinity),
-		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), refusing: termCounts{}, wanted: termCounts{},
-		unwanted: termCounts{}}
+	s := &affinityFilterState{affinity: pl.resolve(pod.RequiredAffinity), antiAffinity: pl.resolve(pod.RequiredAntiAffinity),
+		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: termCounts{}, affinityCounts: termCounts{},
+		antiAffinityCounts: termCounts{}}
 	for _, node := range refusers {
 		for _, existing := range node.PodsWithRequiredAntiAffinity {
-			s.countRefusing(pod, existing, node, 1)
+			s.countExistingAntiAffinity(pod, existing, node, 1)
 		}
 	}
-	if !own && len(s.refusing) == 0 {
+	if !own && len(s.existingAntiAffinityCounts) == 0 {
 		return nil, skipAffinity
 	}
 	if own {
-		refusing := s.refusing
-		s.refusing = termCounts{} // discard this pass's counts, which were already computed above
+		refusing := s.existingAntiAffinityCounts
+		s.existingAntiAffinityCounts = termCounts{} // discard this pass's counts, which were already computed above
 		for _, node := range pl.Nodes() {
 			for _, existing := range node.Pods {
 				s.count(pod, existing, node, 1)
 			}
 		}
-		s.refusing = refusing
+		s.existingAntiAffinityCounts = refusing
 	}
 	state.Write(fwk.InterPodAffinityFilter, s)
 	return nil, nil
@@ -192,33 +192,33 @@ func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.P
 func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState)
 	switch {
-	case pl.features.Minor < 19 && s.isRefused(node): // up to v1.18, existing pods' anti-affinity is checked first
-		return pl.refused
-	case !s.near(pod, node):
-		return pl.notNear
-	case s.any(s.unwanted, s.anti, node):
-		return pl.tooNear
-	case s.isRefused(node):
-		return pl.refused
+	case pl.features.Minor < 19 && s.violatesExistingAntiAffinity(node): // up to v1.18, existing pods' anti-affinity is checked first
+		return pl.existingAntiAffinityMismatch
+	case !s.satisfiesAffinity(pod, node):
+		return pl.affinityMismatch
+	case s.anyTermMatches(s.antiAffinityCounts, s.antiAffinity, node):
+		return pl.antiAffinityMismatch
+	case s.violatesExistingAntiAffinity(node):
+		return pl.existingAntiAffinityMismatch
 	}
 	return nil
 }
 
 // satisfiesAffinity reports whether the node's domains contain the pods that the pod's affinity requires. The first pod
 // of a group with affinity to itself may go anywhere, because it could otherwise never be scheduled.
-func (s *affinityFilterState) near(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
+func (s *affinityFilterState) satisfiesAffinity(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	exist := true
 	for i := range s.affinity {
 		value, has := node.Label(s.affinity[i].TopologyKey)
 		if !has {
 			return false
 		}
-		exist = exist && s.wanted[topologyPair{s.affinity[i].TopologyKey, value}] > 0
+		exist = exist && s.affinityCounts[topologyPair{s.affinity[i].TopologyKey, value}] > 0
 	}
-	return exist || len(s.wanted) == 0 && fwk.MatchesAll(s.affinity, pod.Pod, nil)
+	return exist || len(s.affinityCounts) == 0 && fwk.MatchesAll(s.affinity, pod.Pod, nil)
 }
 
-func (s *affinityFilterState) any(counts termCounts, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
+func (s *affinityFilterState) anyTermMatches(counts termCounts, terms []fwk.AffinityTerm, node *fwk.NodeInfo) bool {
 	for i := range terms {
 		value, has := node.Label(terms[i].TopologyKey)
 		if has && counts[topologyPair{terms[i].TopologyKey, value}] > 0 {
@@ -228,8 +228,8 @@ func (s *affinityFilterState) any(counts termCounts, terms []fwk.AffinityTerm, n
 	return false
 }
 
-func (s *affinityFilterState) isRefused(node *fwk.NodeInfo) bool {
-	for pair, n := range s.refusing { // any order: any single match gives the same result
+func (s *affinityFilterState) violatesExistingAntiAffinity(node *fwk.NodeInfo) bool {
+	for pair, n := range s.existingAntiAffinityCounts { // any order: any single match gives the same result
 		if value, has := node.Label(pair.key); has && value == pair.value && n > 0 {
 			return true
 		}
@@ -246,7 +246,7 @@ type affinityScoreState struct {
 // Clone implements fwk.StateData.
 func (s *affinityScoreState) Clone() fwk.StateData { return s }
 
-func (s *affinityScoreState) prefer(term *fwk.AffinityTerm, pod *corev1.Pod, nsLabels map[string]string,
+func (s *affinityScoreState) addWeight(term *fwk.AffinityTerm, pod *corev1.Pod, nsLabels map[string]string,
 	node *fwk.NodeInfo, weight int64) {
 	value, has := node.Label(term.TopologyKey)
 	if !has || !term.Matches(pod, nsLabels) {
@@ -254,12 +254,12 @@ func (s *affinityScoreState) prefer(term *fwk.AffinityTerm, pod *corev1.Pod, nsL
 	}
 	pair := topologyPair{term.TopologyKey, value}
 	if _, known := s.scores[pair]; !known {
-		s.learn(term.TopologyKey)
+		s.addKey(term.TopologyKey)
 	}
 	s.scores[pair] += weight
 }
 
-func (s *affinityScoreState) learn(key string) {
+func (s *affinityScoreState) addKey(key string) {
 	for _, known := range s.keys {
 		if known == key {
 			return
@@ -288,21 +288,21 @@ func (pl *InterPodAffinity) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ 
 		}
 		for _, existing := range pods {
 			for i := range preferred {
-				s.prefer(&preferred[i].AffinityTerm, existing.Pod, nil, node, preferred[i].Weight)
+				s.addWeight(&preferred[i].AffinityTerm, existing.Pod, nil, node, preferred[i].Weight)
 			}
 			for i := range avoided {
-				s.prefer(&avoided[i].AffinityTerm, existing.Pod, nil, node, -avoided[i].Weight)
+				s.addWeight(&avoided[i].AffinityTerm, existing.Pod, nil, node, -avoided[i].Weight)
 			}
 			for i := range existing.RequiredAffinity {
-				s.prefer(&existing.RequiredAffinity[i], pod.Pod, nsLabels, node, hardPodAffinityWeight)
+				s.addWeight(&existing.RequiredAffinity[i], pod.Pod, nsLabels, node, hardPodAffinityWeight)
 			}
 			for i := range existing.PreferredAffinity {
 				term := &existing.PreferredAffinity[i]
-				s.prefer(&term.AffinityTerm, pod.Pod, nsLabels, node, term.Weight)
+				s.addWeight(&term.AffinityTerm, pod.Pod, nsLabels, node, term.Weight)
 			}
 			for i := range existing.PreferredAntiAffinity {
 				term := &existing.PreferredAntiAffinity[i]
-				s.prefer(&term.AffinityTerm, pod.Pod, nsLabels, node, -term.Weight)
+				s.addWeight(&term.AffinityTerm, pod.Pod, nsLabels, node, -term.Weight)
 			}
 		}
 	}
@@ -365,7 +365,7 @@ func (pl *InterPodAffinity) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) bool
 	if c.OldPod != nil && c.NewPod != nil && c.NewPod.UID == pod.Pod.UID {
 		return true
 	}
-	if c.NewPod != nil && !wasPlaced(c.NewPod) || c.OldPod != nil && !wasPlaced(c.OldPod) {
+	if c.NewPod != nil && !isAssignedOrNominated(c.NewPod) || c.OldPod != nil && !isAssignedOrNominated(c.OldPod) {
 		return false
 	}
 	wanted := func(other *corev1.Pod) bool { return fwk.MatchesAll(pod.RequiredAffinity, other, nil) }

@@ -7,7 +7,7 @@ import fwk "ksim/sim/controlplane/scheduler/framework"
 // Models kube-scheduler's NodeName plugin (pkg/scheduler/framework/plugins/nodename, v1.36).
 type NodeName struct{}
 
-var otherNode = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeName,
+var statusNodeNameMismatch = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeName,
 	"node(s) didn't match the requested node name")
 
 // Name implements fwk.Plugin.
@@ -28,7 +28,7 @@ func (NodeName) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) 
 	if pod.Pod.Spec.NodeName == "" || pod.Pod.Spec.NodeName == node.Name() {
 		return nil
 	}
-	return otherNode
+	return statusNodeNameMismatch
 }
 
 // EventsToRegister implements fwk.EnqueueExtensions.

@@ -12,7 +12,7 @@ import (
 type NodePorts struct{}
 
 var (
-	portsTaken = fwk.NewStatus(fwk.Unschedulable, nodePorts,
+	statusPortsInUse = fwk.NewStatus(fwk.Unschedulable, nodePorts,
 		"node(s) didn't have free ports for the requested pod ports")
 	skipNodePorts = fwk.NewStatus(fwk.Skip, nodePorts)
 )
@@ -31,7 +31,7 @@ func (NodePorts) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.
 // Filter implements fwk.FilterPlugin.
 func (NodePorts) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	if fwk.PortsConflict(pod.HostPorts, node.UsedPorts) {
-		return portsTaken
+		return statusPortsInUse
 	}
 	return nil
 }
@@ -41,13 +41,13 @@ func (NodePorts) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
 			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool {
-				return wasPlaced(c.OldPod) && fwk.PortsConflict(pod.HostPorts, fwk.HostPortsOf(c.OldPod))
+				return isAssignedOrNominated(c.OldPod) && fwk.PortsConflict(pod.HostPorts, fwk.HostPortsOf(c.OldPod))
 			}},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add}},
 	}
 }
 
 // isAssignedOrNominated reports whether pod is bound or nominated to a node.
-func wasPlaced(pod *corev1.Pod) bool {
+func isAssignedOrNominated(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName != "" || pod.Status.NominatedNodeName != ""
 }

@@ -12,23 +12,23 @@ import (
 // 1 each (pkg/scheduler/framework/plugins/noderesources/fit.go, least_allocated.go, v1.36). Leaves out: other
 // strategies, ignored resources, in-place resizing, extended resources backed by devices.
 type Fit struct {
-	features *fwk.Features
-	known    map[lack]*fwk.Status
+	features    *fwk.Features
+	statusCache map[shortage]*fwk.Status
 }
 
 // shortage is a bit set of the resources that a node has too little of.
-type lack uint8
+type shortage uint8
 
 const (
-	lackPods lack = 1 << iota
-	lackCPU
-	lackMemory
-	lackStorage
-	tooSmall // the pod would not fit even on the empty node
+	insufficientPods shortage = 1 << iota
+	insufficientCPU
+	insufficientMemory
+	insufficientStorage
+	nodeTooSmall // the pod would not fit even on the empty node
 )
 
 func newFit(f *fwk.Features) *Fit {
-	return &Fit{features: f, known: map[lack]*fwk.Status{}}
+	return &Fit{features: f, statusCache: map[shortage]*fwk.Status{}}
 }
 
 // Name implements fwk.Plugin.
@@ -36,31 +36,31 @@ func (pl *Fit) Name() string { return nodeResourcesFit }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *Fit) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	missing, scalars := lacks(pod, node)
+	missing, scalars := insufficientResources(pod, node)
 	if missing == 0 && scalars == nil {
 		return nil
 	}
 	if !pl.features.UnresolvableFit {
-		missing &^= tooSmall
+		missing &^= nodeTooSmall
 	}
 	if scalars != nil {
 		return pl.status(missing, scalars)
 	}
-	s := pl.known[missing]
+	s := pl.statusCache[missing]
 	if s == nil {
 		s = pl.status(missing, nil)
-		pl.known[missing] = s
+		pl.statusCache[missing] = s
 	}
 	return s
 }
 
-func (pl *Fit) status(missing lack, scalars []string) *fwk.Status {
+func (pl *Fit) status(missing shortage, scalars []string) *fwk.Status {
 	var reasons []string
 	for _, r := range [...]struct {
-		bit    lack
+		bit    shortage
 		reason string
-	}{{lackPods, "Too many pods"}, {lackCPU, "Insufficient cpu"}, {lackMemory, "Insufficient memory"},
-		{lackStorage, "Insufficient ephemeral-storage"}} {
+	}{{insufficientPods, "Too many pods"}, {insufficientCPU, "Insufficient cpu"}, {insufficientMemory, "Insufficient memory"},
+		{insufficientStorage, "Insufficient ephemeral-storage"}} {
 		if missing&r.bit != 0 {
 			reasons = append(reasons, r.reason)
 		}
@@ -69,7 +69,7 @@ func (pl *Fit) status(missing lack, scalars []string) *fwk.Status {
 		reasons = append(reasons, "Insufficient "+name)
 	}
 	code := fwk.Unschedulable
-	if missing&tooSmall != 0 {
+	if missing&nodeTooSmall != 0 {
 		code = fwk.UnschedulableAndUnresolvable
 	}
 	return fwk.NewStatus(code, nodeResourcesFit, reasons...)
@@ -77,31 +77,31 @@ func (pl *Fit) status(missing lack, scalars []string) *fwk.Status {
 
 // insufficientResources returns the resources that node has too little of for pod. Extended resources are returned by
 // name.
-func lacks(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing lack, scalars []string) {
+func insufficientResources(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing shortage, scalars []string) {
 	request := &pod.Requests
 	has := &node.Allocatable
 	used := &node.Requested
 	if node.IsFull() {
-		missing |= lackPods
+		missing |= insufficientPods
 	}
 	if request.IsZero() {
 		return missing, nil
 	}
-	check := func(bit lack, request, has, used int64) {
+	check := func(bit shortage, request, has, used int64) {
 		if request > 0 && request > has-used {
 			missing |= bit
 			if request > has {
-				missing |= tooSmall
+				missing |= nodeTooSmall
 			}
 		}
 	}
-	check(lackCPU, request.MilliCPU, has.MilliCPU, used.MilliCPU)
-	check(lackMemory, request.Memory, has.Memory, used.Memory)
-	check(lackStorage, request.EphemeralStorage, has.EphemeralStorage, used.EphemeralStorage)
+	check(insufficientCPU, request.MilliCPU, has.MilliCPU, used.MilliCPU)
+	check(insufficientMemory, request.Memory, has.Memory, used.Memory)
+	check(insufficientStorage, request.EphemeralStorage, has.EphemeralStorage, used.EphemeralStorage)
 	for _, s := range request.Scalar {
-		if s.Quantity > 0 && s.Quantity > has.Of(s.Name)-used.Of(s.Name) {
+		if s.Quantity > 0 && s.Quantity > has.Get(s.Name)-used.Get(s.Name) {
 			scalars = append(scalars, string(s.Name))
-			check(0, s.Quantity, has.Of(s.Name), used.Of(s.Name))
+			check(0, s.Quantity, has.Get(s.Name), used.Get(s.Name))
 		}
 	}
 	return missing, scalars
@@ -109,13 +109,13 @@ func lacks(pod *fwk.PodInfo, node *fwk.NodeInfo) (missing lack, scalars []string
 
 // Score returns the average fraction of CPU and memory that would remain free on the node, scaled to MaxNodeScore.
 func (pl *Fit) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
-	if node.FreeFor != pod.Demands {
-		node.Free, node.FreeFor = pl.free(pod, node), pod.Demands
+	if node.FitScoreFor != pod.Demands {
+		node.FitScore, node.FitScoreFor = pl.leastAllocatedScore(pod, node), pod.Demands
 	}
-	return node.Free
+	return node.FitScore
 }
 
-func (pl *Fit) free(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
+func (pl *Fit) leastAllocatedScore(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	has := &node.Allocatable
 	used := &node.NonZeroRequested
 	request := &pod.NonZero
@@ -150,7 +150,7 @@ func (pl *Fit) freeShare(requested, capacity int64) int64 {
 func (pl *Fit) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
-			Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool { return wasPlaced(c.OldPod) }},
+			Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool { return isAssignedOrNominated(c.OldPod) }},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeAllocatable},
 			Hint: func(pod *fwk.PodInfo, c *fwk.Change) bool { return nodeNowFits(pod, c.OldNode, c.NewNode) }},
 	}
@@ -161,7 +161,7 @@ func (pl *Fit) EventsToRegister() []fwk.ClusterEventWithHint {
 func nodeNowFits(pod *fwk.PodInfo, old, node *corev1.Node) bool {
 	info := fwk.NewNodeInfo()
 	info.SetNode(node)
-	if missing, scalars := lacks(pod, info); missing != 0 || scalars != nil {
+	if missing, scalars := insufficientResources(pod, info); missing != 0 || scalars != nil {
 		return false
 	}
 	if old == nil {
@@ -176,7 +176,7 @@ func nodeNowFits(pod *fwk.PodInfo, old, node *corev1.Node) bool {
 		return true
 	}
 	for _, s := range request.Scalar {
-		if s.Quantity > 0 && now.Of(s.Name) > before.Of(s.Name) {
+		if s.Quantity > 0 && now.Get(s.Name) > before.Get(s.Name) {
 			return true
 		}
 	}

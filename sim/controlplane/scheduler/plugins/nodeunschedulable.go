@@ -12,7 +12,7 @@ import (
 // Models kube-scheduler's NodeUnschedulable plugin (pkg/scheduler/framework/plugins/nodeunschedulable, v1.36).
 type NodeUnschedulable struct{}
 
-var cordoned = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeUnschedulable, "node(s) were unschedulable")
+var statusCordoned = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeUnschedulable, "node(s) were unschedulable")
 
 // Name implements fwk.Plugin.
 func (NodeUnschedulable) Name() string { return nodeUnschedulable }
@@ -22,11 +22,11 @@ func (NodeUnschedulable) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.N
 	if !node.IsUnschedulable() || toleratesUnschedulable(pod.Pod) {
 		return nil
 	}
-	return cordoned
+	return statusCordoned
 }
 
 func toleratesUnschedulable(pod *corev1.Pod) bool {
-	return api.Tolerating(pod.Spec.Tolerations,
+	return api.FindToleration(pod.Spec.Tolerations,
 		&corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}) != nil
 }
 

@@ -18,25 +18,25 @@ import (
 )
 
 // fixture is a test framework with the default plugins and a cache that the test fills.
-type bench struct {
+type fixture struct {
 	*fwk.Framework
-	cache    *cache.Cache
-	features *fwk.Features
-	services []*corev1.Service
-	sets     map[string]*appsv1.ReplicaSet
-	spaces   []*corev1.Namespace
+	cache       *cache.Cache
+	features    *fwk.Features
+	services    []*corev1.Service
+	replicaSets map[string]*appsv1.ReplicaSet
+	namespaces  []*corev1.Namespace
 }
 
-func newBench(minor int) *bench {
-	b := &bench{features: fwk.FeaturesOf(api.ReleaseOf(minor)), sets: map[string]*appsv1.ReplicaSet{}}
+func newFixture(minor int) *fixture {
+	b := &fixture{features: fwk.FeaturesOf(api.ReleaseOf(minor)), replicaSets: map[string]*appsv1.ReplicaSet{}}
 	b.cache = cache.New(b.features)
 	random := rand.New(rand.NewPCG(1, 2))
 	b.Framework = fwk.New(b.cache, &fwk.Listers{
 		Services:   func(string) []*corev1.Service { return b.services },
-		ReplicaSet: func(_, name string) *appsv1.ReplicaSet { return b.sets[name] },
-		Namespaces: func() []*corev1.Namespace { return b.spaces },
+		ReplicaSet: func(_, name string) *appsv1.ReplicaSet { return b.replicaSets[name] },
+		Namespaces: func() []*corev1.Namespace { return b.namespaces },
 		Namespace: func(name string) *corev1.Namespace {
-			for _, n := range b.spaces {
+			for _, n := range b.namespaces {
 				if n.Name == name {
 					return n
 				}
@@ -55,7 +55,7 @@ func newBench(minor int) *bench {
 
 func quantity(text string) resource.Quantity { return resource.MustParse(text) }
 
-func (b *bench) node(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
+func (b *fixture) addNode(name string, labels map[string]string, change ...func(*corev1.Node)) *fwk.NodeInfo {
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}}
 	for key, value := range labels { // any order: entries are copied into another map
 		n.Labels[key] = value
@@ -69,9 +69,11 @@ func (b *bench) node(name string, labels map[string]string, change ...func(*core
 	return b.cache.Node(name)
 }
 
-func zone(name string) map[string]string { return map[string]string{corev1.LabelTopologyZone: name} }
+func zoneLabels(name string) map[string]string {
+	return map[string]string{corev1.LabelTopologyZone: name}
+}
 
-func podOf(name string, change ...func(*corev1.Pod)) *corev1.Pod {
+func makePod(name string, change ...func(*corev1.Pod)) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, UID: types.UID(name)}}
 	p.Spec.Containers = []corev1.Container{{Name: "c", Image: "nginx"}}
 	for _, fn := range change {
@@ -80,14 +82,14 @@ func podOf(name string, change ...func(*corev1.Pod)) *corev1.Pod {
 	return p
 }
 
-func asks(cpu, memory string) func(*corev1.Pod) {
+func withRequests(cpu, memory string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Containers[0].Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: quantity(cpu),
 			corev1.ResourceMemory: quantity(memory)}
 	}
 }
 
-func labelled(key, value string) func(*corev1.Pod) {
+func withLabel(key, value string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		if p.Labels == nil {
 			p.Labels = map[string]string{}
@@ -96,10 +98,10 @@ func labelled(key, value string) func(*corev1.Pod) {
 	}
 }
 
-func runsOn(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
+func onNode(node string) func(*corev1.Pod) { return func(p *corev1.Pod) { p.Spec.NodeName = node } }
 
 // filter returns the reasons why a pod is rejected on a node, or nil if it fits.
-func (b *bench) filter(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
+func (b *fixture) filter(p *corev1.Pod, node string) (reasons []string, code fwk.Code) {
 	state, info := &fwk.CycleState{}, fwk.NewPodInfo(p, b.features, nil)
 	if _, _, s := b.RunPreFilterPlugins(state, info); s != nil {
 		return s.Reasons, s.Code
@@ -111,7 +113,7 @@ func (b *bench) filter(p *corev1.Pod, node string) (reasons []string, code fwk.C
 }
 
 // scores returns one plugin's normalized scores by node name, or nil if the plugin skips the pod.
-func (b *bench) scores(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
+func (b *fixture) scores(t *testing.T, plugin string, p *corev1.Pod) map[string]int64 {
 	for _, w := range Default(b.Framework, b.features) {
 		if w.Name() != plugin {
 			continue
@@ -179,65 +181,65 @@ func TestNodeFilters(t *testing.T) {
 		want  []string
 		code  fwk.Code
 	}{
-		{name: "nothing special", pod: podOf("p")},
-		{name: "cordoned", node: cordoned, pod: podOf("p"), want: []string{"node(s) were unschedulable"},
+		{name: "nothing special", pod: makePod("p")},
+		{name: "cordoned", node: cordoned, pod: makePod("p"), want: []string{"node(s) were unschedulable"},
 			code: fwk.UnschedulableAndUnresolvable},
-		{name: "cordoned, tolerated as a DaemonSet's pod does", node: cordoned, pod: podOf("p", tolerates(
+		{name: "cordoned, tolerated as a DaemonSet's pod does", node: cordoned, pod: makePod("p", tolerates(
 			corev1.Toleration{Key: corev1.TaintNodeUnschedulable, Operator: corev1.TolerationOpExists,
 				Effect: corev1.TaintEffectNoSchedule}))},
-		{name: "NoSchedule", node: taint("a", "b", corev1.TaintEffectNoSchedule), pod: podOf("p"), want: []string{repelled},
+		{name: "NoSchedule", node: taint("a", "b", corev1.TaintEffectNoSchedule), pod: makePod("p"), want: []string{repelled},
 			code: fwk.UnschedulableAndUnresolvable},
-		{name: "NoExecute", node: taint("a", "b", corev1.TaintEffectNoExecute), pod: podOf("p"), want: []string{repelled},
+		{name: "NoExecute", node: taint("a", "b", corev1.TaintEffectNoExecute), pod: makePod("p"), want: []string{repelled},
 			code: fwk.UnschedulableAndUnresolvable},
 		{name: "PreferNoSchedule keeps nobody off", node: taint("a", "b", corev1.TaintEffectPreferNoSchedule),
-			pod: podOf("p")},
+			pod: makePod("p")},
 		{name: "the right value is tolerated", node: taint("a", "b", corev1.TaintEffectNoSchedule),
-			pod: podOf("p", tolerates(corev1.Toleration{Key: "a", Value: "b"}))},
+			pod: makePod("p", tolerates(corev1.Toleration{Key: "a", Value: "b"}))},
 		{name: "another value is not", node: taint("a", "b", corev1.TaintEffectNoSchedule),
-			pod: podOf("p", tolerates(corev1.Toleration{Key: "a", Value: "c"})), want: []string{repelled},
+			pod: makePod("p", tolerates(corev1.Toleration{Key: "a", Value: "c"})), want: []string{repelled},
 			code: fwk.UnschedulableAndUnresolvable},
-		{name: "another effect is not", node: taint("a", "b", corev1.TaintEffectNoSchedule), pod: podOf("p", tolerates(
+		{name: "another effect is not", node: taint("a", "b", corev1.TaintEffectNoSchedule), pod: makePod("p", tolerates(
 			corev1.Toleration{Key: "a", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute})),
 			want: []string{repelled}, code: fwk.UnschedulableAndUnresolvable},
 		{name: "everything is tolerated", node: taint("a", "b", corev1.TaintEffectNoSchedule),
-			pod: podOf("p", tolerates(corev1.Toleration{Operator: corev1.TolerationOpExists}))},
-		{name: "a selector", pod: podOf("p", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "ssd"} })},
+			pod: makePod("p", tolerates(corev1.Toleration{Operator: corev1.TolerationOpExists}))},
+		{name: "a selector", pod: makePod("p", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "ssd"} })},
 		{name: "a selector that does not match", want: []string{unmatched}, code: fwk.UnschedulableAndUnresolvable,
-			pod: podOf("p", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "hdd"} })},
-		{name: "terms are alternatives", pod: podOf("p", affinity(expression("disk", corev1.NodeSelectorOpIn, "hdd"),
+			pod: makePod("p", func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "hdd"} })},
+		{name: "terms are alternatives", pod: makePod("p", affinity(expression("disk", corev1.NodeSelectorOpIn, "hdd"),
 			expression("disk", corev1.NodeSelectorOpExists)))},
-		{name: "greater than", pod: podOf("p", affinity(expression("cores", corev1.NodeSelectorOpGt, "7")))},
-		{name: "not greater than", pod: podOf("p", affinity(expression("cores", corev1.NodeSelectorOpGt, "8"))),
+		{name: "greater than", pod: makePod("p", affinity(expression("cores", corev1.NodeSelectorOpGt, "7")))},
+		{name: "not greater than", pod: makePod("p", affinity(expression("cores", corev1.NodeSelectorOpGt, "8"))),
 			want: []string{unmatched}, code: fwk.UnschedulableAndUnresolvable},
-		{name: "an empty term matches nothing", pod: podOf("p", affinity(corev1.NodeSelectorTerm{})),
+		{name: "an empty term matches nothing", pod: makePod("p", affinity(corev1.NodeSelectorTerm{})),
 			want: []string{unmatched}, code: fwk.UnschedulableAndUnresolvable},
-		{name: "the node by its name", pod: podOf("p", affinity(corev1.NodeSelectorTerm{
+		{name: "the node by its name", pod: makePod("p", affinity(corev1.NodeSelectorTerm{
 			MatchFields: []corev1.NodeSelectorRequirement{{Key: "metadata.name", Operator: corev1.NodeSelectorOpIn,
 				Values: []string{"n"}}}}))},
-		{name: "another node by its name", pod: podOf("p", runsOn("other")),
+		{name: "another node by its name", pod: makePod("p", onNode("other")),
 			want: []string{"node(s) didn't match the requested node name"}, code: fwk.UnschedulableAndUnresolvable},
-		{name: "a port that is taken", there: podOf("q", hostPort("", 80)), pod: podOf("p", hostPort("10.0.0.1", 80)),
+		{name: "a port that is taken", there: makePod("q", hostPort("", 80)), pod: makePod("p", hostPort("10.0.0.1", 80)),
 			want: []string{"node(s) didn't have free ports for the requested pod ports"}, code: fwk.Unschedulable},
-		{name: "the port of another address", there: podOf("q", hostPort("10.0.0.2", 80)),
-			pod: podOf("p", hostPort("10.0.0.1", 80))},
-		{name: "no room", there: podOf("q", asks("3", "1Gi")), pod: podOf("p", asks("2", "7.5Gi")),
+		{name: "the port of another address", there: makePod("q", hostPort("10.0.0.2", 80)),
+			pod: makePod("p", hostPort("10.0.0.1", 80))},
+		{name: "no room", there: makePod("q", withRequests("3", "1Gi")), pod: makePod("p", withRequests("2", "7.5Gi")),
 			want: []string{"Insufficient cpu", "Insufficient memory"}, code: fwk.Unschedulable},
-		{name: "never room", pod: podOf("p", asks("5", "1Gi")), want: []string{"Insufficient cpu"},
+		{name: "never room", pod: makePod("p", withRequests("5", "1Gi")), want: []string{"Insufficient cpu"},
 			code: fwk.UnschedulableAndUnresolvable},
-		{name: "a device", node: hasGPU, pod: podOf("p", wantsGPUs("1"))},
-		{name: "a device that is taken", node: hasGPU, there: podOf("q", wantsGPUs("1")), pod: podOf("p", wantsGPUs("1")),
+		{name: "a device", node: hasGPU, pod: makePod("p", wantsGPUs("1"))},
+		{name: "a device that is taken", node: hasGPU, there: makePod("q", wantsGPUs("1")), pod: makePod("p", wantsGPUs("1")),
 			want: []string{"Insufficient example.com/gpu"}, code: fwk.Unschedulable},
-		{name: "a device that is not there", pod: podOf("p", wantsGPUs("1")),
+		{name: "a device that is not there", pod: makePod("p", wantsGPUs("1")),
 			want: []string{"Insufficient example.com/gpu"}, code: fwk.UnschedulableAndUnresolvable},
-		{name: "exactly room", there: podOf("q", asks("3", "1Gi")), pod: podOf("p", asks("1", "7Gi"))},
+		{name: "exactly room", there: makePod("q", withRequests("3", "1Gi")), pod: makePod("p", withRequests("1", "7Gi"))},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			b := newBench(36)
+			b := newFixture(36)
 			var change []func(*corev1.Node)
 			if tc.node != nil {
 				change = append(change, tc.node)
 			}
-			b.node("n", map[string]string{"disk": "ssd", "cores": "8"}, change...)
+			b.addNode("n", map[string]string{"disk": "ssd", "cores": "8"}, change...)
 			if tc.there != nil {
 				tc.there.Spec.NodeName = "n"
 				b.cache.AddPod(tc.there)
@@ -250,10 +252,10 @@ func TestNodeFilters(t *testing.T) {
 }
 
 func TestTooManyPods(t *testing.T) {
-	b := newBench(36)
-	b.node("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourcePods] = quantity("1") })
-	b.cache.AddPod(podOf("q", runsOn("n")))
-	reasons, _ := b.filter(podOf("p"), "n")
+	b := newFixture(36)
+	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourcePods] = quantity("1") })
+	b.cache.AddPod(makePod("q", onNode("n")))
+	reasons, _ := b.filter(makePod("p"), "n")
 	assert.Equal(t, []string{"Too many pods"}, reasons)
 }
 
@@ -291,50 +293,50 @@ func TestPodRequests(t *testing.T) {
 
 // The expected scores come from upstream's tests (noderesources/least_allocated_test.go, balanced_allocation_test.go).
 func TestResourceScores(t *testing.T) {
-	b := newBench(36)
+	b := newFixture(36)
 	machine := func(cpu, memory string) func(*corev1.Node) {
 		return func(n *corev1.Node) {
 			n.Status.Allocatable[corev1.ResourceCPU] = quantity(cpu)
 			n.Status.Allocatable[corev1.ResourceMemory] = quantity(memory)
 		}
 	}
-	b.node("small", nil, machine("4", "10000"))
-	b.node("big", nil, machine("6", "10000"))
-	pod := podOf("p", asks("3", "5000"))
+	b.addNode("small", nil, machine("4", "10000"))
+	b.addNode("big", nil, machine("6", "10000"))
+	pod := makePod("p", withRequests("3", "5000"))
 	// Node small scores (4000-3000)*100/4000 = 25 for CPU and 50 for memory. Node big scores 50 for both.
 	assert.Equal(t, map[string]int64{"small": 37, "big": 50}, b.scores(t, nodeResourcesFit, pod))
 	// Node small has a deviation of |0.75-0.5|/2 = 0.125, so its balance drops from 100 to 87 and it scores 50 +
 	// (50+87-100)/2. Node big stays balanced.
 	assert.Equal(t, map[string]int64{"small": 68, "big": 75}, b.scores(t, balancedAllocation, pod))
-	assert.Nil(t, b.scores(t, balancedAllocation, podOf("p")), "best effort")
+	assert.Nil(t, b.scores(t, balancedAllocation, makePod("p")), "best effort")
 
-	old := newBench(31)
-	old.node("small", nil, machine("4", "10000"))
-	old.node("big", nil, machine("6", "10000"))
+	old := newFixture(31)
+	old.addNode("small", nil, machine("4", "10000"))
+	old.addNode("big", nil, machine("6", "10000"))
 	assert.Equal(t, map[string]int64{"small": 87, "big": 100}, old.scores(t, balancedAllocation, pod))
 }
 
 // A node's fit score is computed once for pods with equal requests, and recomputed when the node changes.
-func TestFreeRoomIsRememberedWhileItIsTheSame(t *testing.T) {
-	b := newBench(36)
-	n := b.node("n", nil)
+func TestFitScoreIsCachedUntilNodeChanges(t *testing.T) {
+	b := newFixture(36)
+	n := b.addNode("n", nil)
 	fit := newFit(b.features)
-	score := func() int64 { return fit.Score(nil, b.cache.PodInfo(podOf("p", asks("1", "2Gi"))), n) }
+	score := func() int64 { return fit.Score(nil, b.cache.PodInfo(makePod("p", withRequests("1", "2Gi"))), n) }
 	assert.Equal(t, int64(75), score())
-	n.Free = 1
+	n.FitScore = 1
 	assert.Equal(t, int64(1), score(), "of another pod that asks alike")
-	b.cache.AddPod(podOf("q", asks("1", "2Gi"), runsOn("n")))
+	b.cache.AddPod(makePod("q", withRequests("1", "2Gi"), onNode("n")))
 	assert.Equal(t, int64(50), score())
-	b.node("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = quantity("8") })
+	b.addNode("n", nil, func(n *corev1.Node) { n.Status.Allocatable[corev1.ResourceCPU] = quantity("8") })
 	assert.Equal(t, int64(62), score())
-	assert.Equal(t, int64(31), fit.Score(nil, b.cache.PodInfo(podOf("p", asks("4", "4Gi"))), n))
+	assert.Equal(t, int64(31), fit.Score(nil, b.cache.PodInfo(makePod("p", withRequests("4", "4Gi"))), n))
 }
 
-func TestPreferences(t *testing.T) {
-	b := newBench(36)
-	b.node("a", map[string]string{"disk": "ssd"})
-	b.node("b", map[string]string{"zone": "x"})
-	b.node("c", nil, func(n *corev1.Node) {
+func TestAffinityTaintAndImageScores(t *testing.T) {
+	b := newFixture(36)
+	b.addNode("a", map[string]string{"disk": "ssd"})
+	b.addNode("b", map[string]string{"zone": "x"})
+	b.addNode("c", nil, func(n *corev1.Node) {
 		n.Spec.Taints = []corev1.Taint{{Key: "k", Effect: corev1.TaintEffectPreferNoSchedule}}
 		n.Status.Images = []corev1.ContainerImage{{Names: []string{"nginx:latest"}, SizeBytes: 1500 << 20}}
 	})
@@ -342,7 +344,7 @@ func TestPreferences(t *testing.T) {
 		return corev1.PreferredSchedulingTerm{Weight: weight, Preference: corev1.NodeSelectorTerm{
 			MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpExists}}}}
 	}
-	p := podOf("p", func(p *corev1.Pod) {
+	p := makePod("p", func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.PreferredSchedulingTerm{prefer("disk", 4),
 				prefer("zone", 1)}}}

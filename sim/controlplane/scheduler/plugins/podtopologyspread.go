@@ -21,9 +21,9 @@ type PodTopologySpread struct {
 	listers  *fwk.Listers
 	features *fwk.Features
 
-	unbalanced, unlabelled *fwk.Status
+	skewExceeded, missingLabel *fwk.Status
 
-	defaults map[types.UID]defaults // cached default constraints of pods without a Service, by controller UID
+	defaults map[types.UID]cachedDefaults // cached default constraints of pods without a Service, by controller UID
 }
 
 // spreadConstraint is a parsed topology spread constraint.
@@ -34,17 +34,17 @@ type spreadConstraint struct {
 	minDomains    int
 	honorAffinity bool
 	honorTaints   bool
-	place         int // index of this constraint's counts; before v1.33, shared by constraints with the same key
+	countsIndex   int // index of this constraint's counts; before v1.33, shared by constraints with the same key
 }
 
 func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread {
 	const reason = "node(s) didn't match pod topology spread constraints"
-	pl := &PodTopologySpread{Handle: fw.Handle, listers: fw.Listers, features: f, defaults: map[types.UID]defaults{},
-		unbalanced: fwk.NewStatus(fwk.Unschedulable, podTopologySpread, reason),
-		unlabelled: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, podTopologySpread,
+	pl := &PodTopologySpread{Handle: fw.Handle, listers: fw.Listers, features: f, defaults: map[types.UID]cachedDefaults{},
+		skewExceeded: fwk.NewStatus(fwk.Unschedulable, podTopologySpread, reason),
+		missingLabel: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, podTopologySpread,
 			reason+" (missing required label)")}
 	if f.Minor < 19 { // up to v1.18, a missing label has no separate reason
-		pl.unlabelled = pl.unbalanced
+		pl.missingLabel = pl.skewExceeded
 	}
 	return pl
 }
@@ -67,9 +67,9 @@ func (pl *PodTopologySpread) constraints(
 			selector = withLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
 		}
 		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: selectorOf(selector),
-			minDomains: 1, honorAffinity: true, place: len(parsed)}
+			minDomains: 1, honorAffinity: true, countsIndex: len(parsed)}
 		if !pl.features.SpreadPerConstraint {
-			s.place = placeOf(c.TopologyKey, parsed)
+			s.countsIndex = countsIndexFor(c.TopologyKey, parsed)
 		}
 		if c.MinDomains != nil {
 			s.minDomains = int(*c.MinDomains)
@@ -85,7 +85,7 @@ func (pl *PodTopologySpread) constraints(
 
 // countsIndexFor returns the index of the first constraint with the given topology key, or len(constraints) if there is
 // none.
-func placeOf(key string, constraints []spreadConstraint) int {
+func countsIndexFor(key string, constraints []spreadConstraint) int {
 	for i := range constraints {
 		if constraints[i].topologyKey == key {
 			return i
@@ -95,10 +95,10 @@ func placeOf(key string, constraints []spreadConstraint) int {
 }
 
 // withLabelKeys narrows selector to pods that have the same values as podLabels for the given keys (matchLabelKeys).
-func withLabelKeys(selector labels.Selector, keys []string, of map[string]string) labels.Selector {
+func withLabelKeys(selector labels.Selector, keys []string, podLabels map[string]string) labels.Selector {
 	own := labels.Set{}
 	for _, key := range keys {
-		if value, ok := of[key]; ok {
+		if value, ok := podLabels[key]; ok {
 			own[key] = value
 		}
 	}
@@ -125,7 +125,7 @@ func (c *spreadConstraint) includes(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 		return false
 	}
 	if c.honorTaints {
-		_, repelled := node.Repels(pod.Pod.Spec.Tolerations)
+		_, repelled := node.UntoleratedTaint(pod.Pod.Spec.Tolerations)
 		return !repelled
 	}
 	return true
@@ -144,13 +144,13 @@ func hasTopologies(node *fwk.NodeInfo, constraints []spreadConstraint) bool {
 type spreadFilterState struct {
 	constraints []spreadConstraint
 	counts      []map[string]int64
-	fewest      []criticalPaths
+	minimums    []criticalPaths
 }
 
 // Clone implements fwk.StateData.
 func (s *spreadFilterState) Clone() fwk.StateData {
 	c := &spreadFilterState{constraints: s.constraints, counts: make([]map[string]int64, len(s.counts)),
-		fewest: append([]criticalPaths(nil), s.fewest...)}
+		minimums: append([]criticalPaths(nil), s.minimums...)}
 	for i := range s.counts {
 		c.counts[i] = maps.Clone(s.counts[i])
 	}
@@ -199,17 +199,17 @@ func (pl *PodTopologySpread) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) 
 		return nil, skipSpread
 	}
 	s := &spreadFilterState{constraints: constraints, counts: make([]map[string]int64, len(constraints)),
-		fewest: make([]criticalPaths, len(constraints))}
+		minimums: make([]criticalPaths, len(constraints))}
 	for i := range constraints {
 		s.counts[i] = map[string]int64{}
 	}
 	pl.count(s, pod)
 	for i := range constraints {
-		s.fewest[i] = newCriticalPaths()
+		s.minimums[i] = newCriticalPaths()
 		for _, node := range pl.Nodes() { // iterate over nodes rather than the map, for a deterministic order
 			value, has := node.Label(constraints[i].topologyKey)
 			if count, counted := s.counts[i][value]; has && counted {
-				s.fewest[i].update(value, count)
+				s.minimums[i].update(value, count)
 			}
 		}
 	}
@@ -232,10 +232,10 @@ func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
 			}
 			value, _ := node.Label(c.topologyKey)
 			n := int64(tables[i][node.Slot])
-			if pl.features.SpreadWholeDomains || pl.features.SpreadLastOfKey && counted(constraints[i+1:], c, pod, node) {
+			if pl.features.SpreadWholeDomains || pl.features.SpreadLastOfKey && isOverriddenByLater(constraints[i+1:], c, pod, node) {
 				n = 0
 			}
-			s.counts[c.place][value] += n
+			s.counts[c.countsIndex][value] += n
 		}
 	}
 	if !pl.features.SpreadWholeDomains {
@@ -245,17 +245,17 @@ func (pl *PodTopologySpread) count(s *spreadFilterState, pod *fwk.PodInfo) {
 		for i := range constraints {
 			c := &constraints[i]
 			value, has := node.Label(c.topologyKey)
-			if _, counted := s.counts[c.place][value]; has && counted {
-				s.counts[c.place][value] += int64(tables[i][node.Slot])
+			if _, counted := s.counts[c.countsIndex][value]; has && counted {
+				s.counts[c.countsIndex][value] += int64(tables[i][node.Slot])
 			}
 		}
 	}
 }
 
 // isOverriddenByLater reports whether a later constraint shares its counts with c and also includes node.
-func counted(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
+func isOverriddenByLater(later []spreadConstraint, c *spreadConstraint, pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
 	for i := range later {
-		if later[i].place == c.place && later[i].includes(pod, node) {
+		if later[i].countsIndex == c.countsIndex && later[i].includes(pod, node) {
 			return true
 		}
 	}
@@ -293,8 +293,8 @@ func updateSpread(state *fwk.CycleState, pod, changed *fwk.PodInfo, node *fwk.No
 			continue
 		}
 		value, _ := node.Label(c.topologyKey)
-		s.counts[c.place][value] += delta
-		s.fewest[c.place].update(value, s.counts[c.place][value])
+		s.counts[c.countsIndex][value] += delta
+		s.minimums[c.countsIndex].update(value, s.counts[c.countsIndex][value])
 	}
 }
 
@@ -305,9 +305,9 @@ func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 		c := &s.constraints[i]
 		value, has := node.Label(c.topologyKey)
 		if !has {
-			return pl.unlabelled
+			return pl.missingLabel
 		}
-		counts, fewest := s.counts[c.place], s.fewest[c.place][0].count
+		counts, fewest := s.counts[c.countsIndex], s.minimums[c.countsIndex][0].count
 		if len(counts) < c.minDomains {
 			fewest = 0
 		}
@@ -316,7 +316,7 @@ func (pl *PodTopologySpread) Filter(state *fwk.CycleState, pod *fwk.PodInfo, nod
 			self = 1
 		}
 		if counts[value]+self-fewest > c.maxSkew {
-			return pl.unbalanced
+			return pl.skewExceeded
 		}
 	}
 	return nil

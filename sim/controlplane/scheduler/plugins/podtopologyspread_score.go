@@ -16,7 +16,7 @@ func systemDefaultConstraints(selector fwk.Selector) []spreadConstraint {
 	return []spreadConstraint{
 		{maxSkew: 3, topologyKey: corev1.LabelHostname, selector: selector, minDomains: 1, honorAffinity: true},
 		{maxSkew: 5, topologyKey: corev1.LabelTopologyZone, selector: selector, minDomains: 1, honorAffinity: true,
-			place: 1},
+			countsIndex: 1},
 	}
 }
 
@@ -25,42 +25,42 @@ func (pl *PodTopologySpread) defaultConstraints(pod *corev1.Pod) []spreadConstra
 	if !pl.features.SystemDefaultSpreading {
 		return nil
 	}
-	o := owners(pl.listers, pod)
-	if known := pl.defaults[o.controller]; len(o.services) == 0 && o.set == nil && o.of != nil && known.of == o.of {
+	o := ownerSelectorsOf(pl.listers, pod)
+	if known := pl.defaults[o.controller]; len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil && known.selector == o.controllerSelector {
 		return known.constraints
 	}
 	var constraints []spreadConstraint
-	if selector := o.all(); !selector.Empty() {
+	if selector := o.merged(); !selector.Empty() {
 		constraints = systemDefaultConstraints(selectorOf(selector))
 	}
-	if len(o.services) == 0 && o.set == nil && o.of != nil {
-		if len(pl.defaults) >= defaultsMax {
+	if len(o.services) == 0 && o.rcSelector == nil && o.controllerSelector != nil {
+		if len(pl.defaults) >= maxCachedDefaults {
 			clear(pl.defaults)
 		}
-		pl.defaults[o.controller] = defaults{o.of, constraints}
+		pl.defaults[o.controller] = cachedDefaults{o.controllerSelector, constraints}
 	}
 	return constraints
 }
 
 // cachedDefaults holds the default constraints for the pods of one controller that belong to no Service.
-type defaults struct {
-	of          *metav1.LabelSelector // the controller's selector from which constraints was computed
+type cachedDefaults struct {
+	selector    *metav1.LabelSelector // the controller's selector from which constraints was computed
 	constraints []spreadConstraint
 }
 
 // maxCachedDefaults limits the cache of default constraints, to bound memory use. A heuristic: one entry for each of
 // about a thousand workloads.
-const defaultsMax = 1024
+const maxCachedDefaults = 1024
 
 // spreadScoreState holds, for each constraint, the number of matching pods in each domain that has a feasible node.
 type spreadScoreState struct {
-	constraints []spreadConstraint
-	needsAll    bool                   // ignore nodes that lack any of the topology keys
-	ignored     map[*fwk.NodeInfo]bool // nodes that lack a topology key
-	domains     []*fwk.Domains
-	counts      [][]int64 // matching pods per domain; negative if it has no feasible node; nil for hostname constraints
-	tables      [][]int32 // matching pods per node, by constraint
-	weights     []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
+	constraints          []spreadConstraint
+	requireAllTopologies bool                   // ignore nodes that lack any of the topology keys
+	ignored              map[*fwk.NodeInfo]bool // nodes that lack a topology key
+	domains              []*fwk.Domains
+	counts               [][]int64 // matching pods per domain; negative if it has no feasible node; nil for hostname constraints
+	tables               [][]int32 // matching pods per node, by constraint
+	weights              []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
 }
 
 // Clone implements fwk.StateData.
@@ -69,7 +69,7 @@ func (s *spreadScoreState) Clone() fwk.StateData { return s }
 // PreScore counts the matching pods in the domains of the feasible nodes.
 func (pl *PodTopologySpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo) *fwk.Status {
 	own := len(pod.Pod.Spec.TopologySpreadConstraints) > 0
-	s := &spreadScoreState{needsAll: own || pl.features.DefaultsNeedAllTopologies}
+	s := &spreadScoreState{requireAllTopologies: own || pl.features.DefaultsNeedAllTopologies}
 	if own {
 		s.constraints = pl.constraints(pod.Pod, corev1.ScheduleAnyway)
 	} else {
@@ -83,7 +83,7 @@ func (pl *PodTopologySpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, n
 	s.counts = make([][]int64, len(s.constraints))
 	s.weights = make([]uint64, len(s.constraints))
 	for _, node := range nodes {
-		if s.needsAll && !hasTopologies(node, s.constraints) {
+		if s.requireAllTopologies && !hasTopologies(node, s.constraints) {
 			if s.ignored == nil {
 				s.ignored = map[*fwk.NodeInfo]bool{}
 			}
@@ -105,8 +105,8 @@ func (pl *PodTopologySpread) countDomains(s *spreadScoreState, i int, pod *fwk.P
 		s.weights[i] = naturalLogarithm(uint64(len(nodes) - len(s.ignored) + 2))
 		return
 	}
-	if c.place != i {
-		s.weights[i], s.counts[i] = naturalLogarithm(2), s.counts[c.place]
+	if c.countsIndex != i {
+		s.weights[i], s.counts[i] = naturalLogarithm(2), s.counts[c.countsIndex]
 		pl.sumIncluded(s, i, pod)
 		return
 	}
@@ -117,18 +117,18 @@ func (pl *PodTopologySpread) countDomains(s *spreadScoreState, i int, pod *fwk.P
 	}
 	different := 0
 	for _, node := range nodes {
-		if d := domains.Of[node.Slot]; counts[d] < 0 && !s.ignored[node] {
+		if d := domains.BySlot[node.Slot]; counts[d] < 0 && !s.ignored[node] {
 			counts[d] = 0
 			different++
 		}
 	}
 	s.weights[i] = naturalLogarithm(uint64(different + 2))
 	s.counts[i] = counts
-	if s.needsAll || pod.RequiredNode != nil {
+	if s.requireAllTopologies || pod.RequiredNode != nil {
 		pl.sumIncluded(s, i, pod)
 		return
 	}
-	for slot, d := range domains.Of { // fast path: every node is included
+	for slot, d := range domains.BySlot { // fast path: every node is included
 		if d >= 0 && counts[d] >= 0 {
 			counts[d] += int64(s.tables[i][slot])
 		}
@@ -141,10 +141,10 @@ func (pl *PodTopologySpread) sumIncluded(s *spreadScoreState, i int, pod *fwk.Po
 	domains, counts := s.domains[i], s.counts[i]
 	for _, node := range pl.Nodes() {
 		n := int64(s.tables[i][node.Slot])
-		if n == 0 || s.needsAll && !hasTopologies(node, s.constraints) || !s.constraints[i].includes(pod, node) {
+		if n == 0 || s.requireAllTopologies && !hasTopologies(node, s.constraints) || !s.constraints[i].includes(pod, node) {
 			continue
 		}
-		if d := domains.Of[node.Slot]; counts[d] >= 0 {
+		if d := domains.BySlot[node.Slot]; counts[d] >= 0 {
 			counts[d] += n
 		}
 	}
@@ -162,7 +162,7 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 	s := state.Read(fwk.PodTopologySpreadScore).(*spreadScoreState)
 	clear(scores)
 	half := uint64(0)
-	if pl.features.SpreadRounds {
+	if pl.features.RoundSpreadScore {
 		half = 1 << 31
 	}
 	for i := range s.constraints {
@@ -175,12 +175,12 @@ func (pl *PodTopologySpread) ScoreAll(state *fwk.CycleState, _ *fwk.PodInfo, nod
 		}
 		for j, node := range nodes {
 			slot := node.Slot
-			if !domains.Labelled[slot] {
+			if !domains.HasLabel[slot] {
 				continue
 			}
 			count := int64(0)
 			if counts != nil {
-				count = counts[domains.Of[slot]]
+				count = counts[domains.BySlot[slot]]
 			} else {
 				count = int64(table[slot])
 			}
@@ -270,7 +270,7 @@ func (pl *PodTopologySpread) EventsToRegister() []fwk.ClusterEventWithHint {
 
 func (pl *PodTopologySpread) afterPodChange(pod *fwk.PodInfo, c *fwk.Change) bool {
 	involved := func(other *corev1.Pod) bool {
-		return other == nil || other.UID == pod.Pod.UID || wasPlaced(other) && other.Namespace == pod.Pod.Namespace
+		return other == nil || other.UID == pod.Pod.UID || isAssignedOrNominated(other) && other.Namespace == pod.Pod.Namespace
 	}
 	if !involved(c.OldPod) || !involved(c.NewPod) {
 		return false

@@ -79,7 +79,7 @@ func Default(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 // releases without queueing hints, a node event requeues only pods that pass it and tolerate the node's taints
 // (pkg/scheduler/eventhandlers.go AdmissionCheck and preCheckForNode, v1.31).
 func AdmissionCheck(pod *fwk.PodInfo, node *fwk.NodeInfo) bool {
-	if missing, scalars := lacks(pod, node); missing != 0 || scalars != nil {
+	if missing, scalars := insufficientResources(pod, node); missing != 0 || scalars != nil {
 		return false
 	}
 	return pod.RequiredNode.Match(node.Node()) && !fwk.PortsConflict(pod.HostPorts, node.UsedPorts) &&

@@ -20,22 +20,22 @@ func ownedBy(set string) func(*corev1.Pod) {
 	}
 }
 
-func (b *bench) replicaSet(name string, selector map[string]string) {
+func (b *fixture) addReplicaSet(name string, selector map[string]string) {
 	rs := &appsv1.ReplicaSet{}
 	rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: selector}
-	b.sets[name] = rs
+	b.replicaSets[name] = rs
 }
 
 // SelectorSpread counts the pods selected by the pod's Services and ReplicaSet, weighting the node by one third and the
 // zone by two thirds.
 func TestSelectorSpreadUpToV119(t *testing.T) {
 	counts := map[string]int{"a1": 2, "a2": 1, "b1": 0, "b2": 1}
-	pod := podOf("p", labelled("app", "web"), ownedBy("web"))
+	pod := makePod("p", withLabel("app", "web"), ownedBy("web"))
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.zones()
-		b.fill(counts)
-		b.replicaSet("web", map[string]string{"app": "web"})
+		b := newFixture(minor)
+		b.addZonedNodes()
+		b.addWebPods(counts)
+		b.addReplicaSet("web", map[string]string{"app": "web"})
 		return b.scores(t, selectorSpread, pod)
 	}
 	// Zone a has 3 pods (the maximum) and zone b has 1. Node a1 has 2 (the maximum) and scores 0; a2 scores (1/2)/3; b1
@@ -43,30 +43,30 @@ func TestSelectorSpreadUpToV119(t *testing.T) {
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 16, "b1": 77, "b2": 61}, scores(19))
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 1, "b1": 7, "b2": 6}, scores(16), "0 to 10")
 
-	b := newBench(19)
-	b.zones()
-	b.fill(counts)
-	constrained := podOf("p", labelled("app", "web"), ownedBy("web"),
-		spreads(1, corev1.LabelHostname, corev1.DoNotSchedule))
-	b.replicaSet("web", map[string]string{"app": "web"})
+	b := newFixture(19)
+	b.addZonedNodes()
+	b.addWebPods(counts)
+	constrained := makePod("p", withLabel("app", "web"), ownedBy("web"),
+		withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule))
+	b.addReplicaSet("web", map[string]string{"app": "web"})
 	assert.Nil(t, b.scores(t, selectorSpread, constrained), "who has constraints of its own is left to them")
 	assert.Equal(t, map[string]int64{"a1": 100, "a2": 100, "b1": 100, "b2": 100},
-		b.scores(t, selectorSpread, podOf("alone")))
+		b.scores(t, selectorSpread, makePod("alone")))
 }
 
 // Up to v1.13, a pod counts if either the Service or the ReplicaSet selects it. Later releases require both.
-func TestSelectorSpreadOfOneServiceOverTwoSets(t *testing.T) {
+func TestSelectorSpreadWithOneServiceAndTwoReplicaSets(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.node("x", nil)
-		b.node("y", nil)
+		b := newFixture(minor)
+		b.addNode("x", nil)
+		b.addNode("y", nil)
 		service := &corev1.Service{}
 		service.Spec.Selector = map[string]string{"app": "web"}
 		b.services = []*corev1.Service{service}
-		b.replicaSet("new", map[string]string{"app": "web", "hash": "new"})
-		b.cache.AddPod(podOf("old", labelled("app", "web"), labelled("hash", "old"), runsOn("x")))
+		b.addReplicaSet("new", map[string]string{"app": "web", "hash": "new"})
+		b.cache.AddPod(makePod("old", withLabel("app", "web"), withLabel("hash", "old"), onNode("x")))
 		return b.scores(t, selectorSpread,
-			podOf("p", labelled("app", "web"), labelled("hash", "new"), ownedBy("new")))
+			makePod("p", withLabel("app", "web"), withLabel("hash", "new"), ownedBy("new")))
 	}
 	assert.Equal(t, map[string]int64{"x": 0, "y": 10}, scores(13))
 	assert.Equal(t, map[string]int64{"x": 10, "y": 10}, scores(14))
@@ -75,12 +75,12 @@ func TestSelectorSpreadOfOneServiceOverTwoSets(t *testing.T) {
 // In v1.20 to v1.22, the default spread constraints give a score of 0 to nodes without a zone.
 func TestDefaultSpreadingWithoutZones(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.node("x", nil)
-		b.node("y", nil)
-		b.replicaSet("web", map[string]string{"app": "web"})
-		b.cache.AddPod(podOf("there", labelled("app", "web"), runsOn("x")))
-		return b.scores(t, podTopologySpread, podOf("p", labelled("app", "web"), ownedBy("web")))
+		b := newFixture(minor)
+		b.addNode("x", nil)
+		b.addNode("y", nil)
+		b.addReplicaSet("web", map[string]string{"app": "web"})
+		b.cache.AddPod(makePod("there", withLabel("app", "web"), onNode("x")))
+		return b.scores(t, podTopologySpread, makePod("p", withLabel("app", "web"), ownedBy("web")))
 	}
 	assert.Equal(t, map[string]int64{"x": 0, "y": 0}, scores(22))
 	// The raw scores are 1*ln(4) + 2 = 3.39 for node x and 2 for node y.
@@ -90,11 +90,11 @@ func TestDefaultSpreadingWithoutZones(t *testing.T) {
 
 func TestSoftConstraintsOfV118AreScoredByShare(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.zones()
-		b.fill(map[string]int{"a1": 3, "b1": 1})
+		b := newFixture(minor)
+		b.addZonedNodes()
+		b.addWebPods(map[string]int{"a1": 3, "b1": 1})
 		return b.scores(t, podTopologySpread,
-			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway)))
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway)))
 	}
 	// Both nodes of zone a count 3 pods and both nodes of zone b count 1, so the total is 8 and the minimum is 1.
 	assert.Equal(t, map[string]int64{"a1": 71, "a2": 71, "b1": 100, "b2": 100}, scores(18))
@@ -102,37 +102,37 @@ func TestSoftConstraintsOfV118AreScoredByShare(t *testing.T) {
 	assert.Equal(t, map[string]int64{"a1": 25, "a2": 25, "b1": 100, "b2": 100}, scores(19))
 }
 
-func TestScoresOfResourcesThroughTheReleases(t *testing.T) {
+func TestResourceScoresByRelease(t *testing.T) {
 	scores := func(minor int, plugin string, pod *corev1.Pod) int64 {
-		b := newBench(minor)
-		b.node("n", nil)
-		b.cache.AddPod(podOf("there", asks("1", "1Gi"), runsOn("n")))
+		b := newFixture(minor)
+		b.addNode("n", nil)
+		b.cache.AddPod(makePod("there", withRequests("1", "1Gi"), onNode("n")))
 		return b.scores(t, plugin, pod)["n"]
 	}
-	pod := podOf("p", asks("1", "3Gi")) // the node would use 2 of 4 cores and 4 of 8 GiB
+	pod := makePod("p", withRequests("1", "3Gi")) // the node would use 2 of 4 cores and 4 of 8 GiB
 	assert.Equal(t, int64(5), scores(16, nodeResourcesFit, pod))
 	assert.Equal(t, int64(50), scores(17, nodeResourcesFit, pod))
-	lean := podOf("p", asks("2", "0")) // the node would use 3 of 4 cores and 1 of 8 GiB
+	lean := makePod("p", withRequests("2", "0")) // the node would use 3 of 4 cores and 1 of 8 GiB
 	assert.Equal(t, int64(3), scores(16, balancedAllocation, lean), "10 times 1 - (6/8-1/8)")
 	assert.Equal(t, int64(37), scores(21, balancedAllocation, lean))
 	assert.Equal(t, int64(68), scores(22, balancedAllocation, lean), "half the distance")
 	assert.Equal(t, int64(68), scores(35, balancedAllocation, lean))
-	none := podOf("p")
+	none := makePod("p")
 	assert.Equal(t, int64(93), scores(22, balancedAllocation, none), "counts as 100m and 200 MiB")
 	assert.Equal(t, int64(93), scores(32, balancedAllocation, none))
 }
 
-func TestAffinityScoresStartedFromZero(t *testing.T) {
+func TestAffinityScoresAreNormalizedFromZeroUpToV120(t *testing.T) {
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.zones()
-		b.cache.AddPod(podOf("db", labelled("app", "db"), runsOn("a1")))
-		b.cache.AddPod(podOf("db2", labelled("app", "db"), runsOn("b1")))
-		b.cache.AddPod(podOf("db3", labelled("app", "db"), runsOn("b1")))
-		return b.scores(t, interPodAffinity, podOf("p", func(p *corev1.Pod) {
+		b := newFixture(minor)
+		b.addZonedNodes()
+		b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("a1")))
+		b.cache.AddPod(makePod("db2", withLabel("app", "db"), onNode("b1")))
+		b.cache.AddPod(makePod("db3", withLabel("app", "db"), onNode("b1")))
+		return b.scores(t, interPodAffinity, makePod("p", func(p *corev1.Pod) {
 			p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
 				PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{
-					{Weight: 1, PodAffinityTerm: nearTo("db", corev1.LabelTopologyZone)[0]}}}}
+					{Weight: 1, PodAffinityTerm: affinityTerms("db", corev1.LabelTopologyZone)[0]}}}}
 		}))
 	}
 	assert.Equal(t, map[string]int64{"a1": 50, "a2": 50, "b1": 100, "b2": 100}, scores(20))
@@ -140,7 +140,7 @@ func TestAffinityScoresStartedFromZero(t *testing.T) {
 }
 
 // The reason reported for a node that fails several filters depends on the release.
-func TestReasonsThroughTheReleases(t *testing.T) {
+func TestFilterReasonsByRelease(t *testing.T) {
 	tainted := func(n *corev1.Node) {
 		n.Spec.Taints = []corev1.Taint{{Key: "k", Value: "v", Effect: corev1.TaintEffectNoSchedule}}
 	}
@@ -153,47 +153,47 @@ func TestReasonsThroughTheReleases(t *testing.T) {
 		want  []string
 		code  fwk.Code
 	}{
-		{16, []func(*corev1.Node){tainted, small}, podOf("p", asks("2", "1Gi"), elsewhere),
+		{16, []func(*corev1.Node){tainted, small}, makePod("p", withRequests("2", "1Gi"), elsewhere),
 			[]string{"Insufficient cpu", "node(s) didn't match node selector"}, fwk.UnschedulableAndUnresolvable},
-		{16, []func(*corev1.Node){tainted}, podOf("p"),
+		{16, []func(*corev1.Node){tainted}, makePod("p"),
 			[]string{"node(s) had taints that the pod didn't tolerate"}, fwk.UnschedulableAndUnresolvable},
-		{17, []func(*corev1.Node){tainted, small}, podOf("p", asks("2", "1Gi"), elsewhere),
+		{17, []func(*corev1.Node){tainted, small}, makePod("p", withRequests("2", "1Gi"), elsewhere),
 			[]string{"Insufficient cpu"}, fwk.Unschedulable},
-		{18, []func(*corev1.Node){tainted}, podOf("p"),
+		{18, []func(*corev1.Node){tainted}, makePod("p"),
 			[]string{"node(s) had taint {k: v}, that the pod didn't tolerate"}, fwk.UnschedulableAndUnresolvable},
-		{19, []func(*corev1.Node){tainted}, podOf("p", elsewhere),
+		{19, []func(*corev1.Node){tainted}, makePod("p", elsewhere),
 			[]string{"node(s) didn't match node selector"}, fwk.UnschedulableAndUnresolvable},
-		{20, []func(*corev1.Node){tainted, small}, podOf("p", asks("2", "1Gi"), elsewhere),
+		{20, []func(*corev1.Node){tainted, small}, makePod("p", withRequests("2", "1Gi"), elsewhere),
 			[]string{"node(s) had taint {k: v}, that the pod didn't tolerate"}, fwk.UnschedulableAndUnresolvable},
-		{20, nil, podOf("p", elsewhere),
+		{20, nil, makePod("p", elsewhere),
 			[]string{"node(s) didn't match Pod's node affinity"}, fwk.UnschedulableAndUnresolvable},
-		{21, nil, podOf("p", elsewhere),
+		{21, nil, makePod("p", elsewhere),
 			[]string{"node(s) didn't match Pod's node affinity/selector"}, fwk.UnschedulableAndUnresolvable},
-		{24, []func(*corev1.Node){tainted}, podOf("p"),
+		{24, []func(*corev1.Node){tainted}, makePod("p"),
 			[]string{"node(s) had untolerated taint {k: v}"}, fwk.UnschedulableAndUnresolvable},
-		{34, []func(*corev1.Node){tainted}, podOf("p"),
+		{34, []func(*corev1.Node){tainted}, makePod("p"),
 			[]string{"node(s) had untolerated taint {k: v}"}, fwk.UnschedulableAndUnresolvable},
-		{35, []func(*corev1.Node){tainted}, podOf("p"),
+		{35, []func(*corev1.Node){tainted}, makePod("p"),
 			[]string{"node(s) had untolerated taint(s)"}, fwk.UnschedulableAndUnresolvable},
-		{20, nil, podOf("p", wants("db", corev1.LabelHostname)), []string{
+		{20, nil, makePod("p", withPodAffinity("db", corev1.LabelHostname)), []string{
 			"node(s) didn't match pod affinity/anti-affinity", "node(s) didn't match pod affinity rules"},
 			fwk.UnschedulableAndUnresolvable},
-		{21, nil, podOf("p", wants("db", corev1.LabelHostname)), []string{
+		{21, nil, makePod("p", withPodAffinity("db", corev1.LabelHostname)), []string{
 			"node(s) didn't match pod affinity/anti-affinity rules", "node(s) didn't match pod affinity rules"},
 			fwk.UnschedulableAndUnresolvable},
-		{22, nil, podOf("p", wants("db", corev1.LabelHostname)), []string{
+		{22, nil, makePod("p", withPodAffinity("db", corev1.LabelHostname)), []string{
 			"node(s) didn't match pod affinity rules"}, fwk.UnschedulableAndUnresolvable},
-		{18, nil, podOf("p", spreads(1, "rack", corev1.DoNotSchedule)),
+		{18, nil, makePod("p", withSpreadConstraint(1, "rack", corev1.DoNotSchedule)),
 			[]string{"node(s) didn't match pod topology spread constraints"}, fwk.Unschedulable},
-		{19, nil, podOf("p", spreads(1, "rack", corev1.DoNotSchedule)),
+		{19, nil, makePod("p", withSpreadConstraint(1, "rack", corev1.DoNotSchedule)),
 			[]string{"node(s) didn't match pod topology spread constraints (missing required label)"},
 			fwk.UnschedulableAndUnresolvable},
-		{33, []func(*corev1.Node){small}, podOf("p", asks("2", "1Gi")), []string{"Insufficient cpu"}, fwk.Unschedulable},
-		{34, []func(*corev1.Node){small}, podOf("p", asks("2", "1Gi")), []string{"Insufficient cpu"},
+		{33, []func(*corev1.Node){small}, makePod("p", withRequests("2", "1Gi")), []string{"Insufficient cpu"}, fwk.Unschedulable},
+		{34, []func(*corev1.Node){small}, makePod("p", withRequests("2", "1Gi")), []string{"Insufficient cpu"},
 			fwk.UnschedulableAndUnresolvable},
 	} {
-		b := newBench(tc.minor)
-		b.node("n", nil, tc.node...)
+		b := newFixture(tc.minor)
+		b.addNode("n", nil, tc.node...)
 		reasons, code := b.filter(tc.pod, "n")
 		assert.Equal(t, tc.want, reasons, "v1.%d", tc.minor)
 		assert.Equal(t, tc.code, code, "v1.%d: %v", tc.minor, tc.want)
@@ -201,40 +201,40 @@ func TestReasonsThroughTheReleases(t *testing.T) {
 }
 
 // v1.11 has no condition taints, so the scheduler checks node conditions directly.
-func TestV111LooksAtNodeConditions(t *testing.T) {
+func TestV111FiltersByNodeConditions(t *testing.T) {
 	lost := func(n *corev1.Node) {
 		n.Spec.Unschedulable = true
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown},
 			{Type: corev1.NodeNetworkUnavailable, Status: corev1.ConditionTrue}}
 	}
-	b := newBench(11)
-	b.node("n", nil, lost)
-	reasons, code := b.filter(podOf("p"), "n")
+	b := newFixture(11)
+	b.addNode("n", nil, lost)
+	reasons, code := b.filter(makePod("p"), "n")
 	assert.Equal(t, []string{"node(s) were not ready", "node(s) had unavailable network", "node(s) were unschedulable"},
 		reasons)
 	assert.Equal(t, fwk.UnschedulableAndUnresolvable, code)
-	b = newBench(12)
-	b.node("n", nil, lost)
-	reasons, _ = b.filter(podOf("p"), "n")
+	b = newFixture(12)
+	b.addNode("n", nil, lost)
+	reasons, _ = b.filter(makePod("p"), "n")
 	assert.Equal(t, []string{"node(s) were unschedulable"}, reasons)
 }
 
 // A pod has two zone constraints, one for app=web and one for app=db. Depending on the release, they share one count or
 // are counted separately.
-func TestConstraintsOfOneKeyThroughTheReleases(t *testing.T) {
+func TestConstraintsWithSameKeyByRelease(t *testing.T) {
 	ofDatabases := func(c *corev1.TopologySpreadConstraint) {
 		c.LabelSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}
 	}
 	fits := func(minor, databases int) string {
-		b := newBench(minor)
-		b.zones()
-		b.fill(map[string]int{"a1": 2})
+		b := newFixture(minor)
+		b.addZonedNodes()
+		b.addWebPods(map[string]int{"a1": 2})
 		for i := range databases {
-			b.cache.AddPod(podOf(fmt.Sprintf("db-%d", i), labelled("app", "db"), runsOn("b1")))
+			b.cache.AddPod(makePod(fmt.Sprintf("db-%d", i), withLabel("app", "db"), onNode("b1")))
 		}
-		return b.fits(podOf("p", labelled("app", "web"),
-			spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
-			spreads(5, corev1.LabelTopologyZone, corev1.DoNotSchedule, ofDatabases)))
+		return b.feasibleNodes(makePod("p", withLabel("app", "web"),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
+			withSpreadConstraint(5, corev1.LabelTopologyZone, corev1.DoNotSchedule, ofDatabases)))
 	}
 	assert.Equal(t, "b1 b2", fits(23, 0), "2 to 0")
 	assert.Equal(t, "a1 a2 b1 b2", fits(24, 0), "the second counts, for both: 0 to 0")
@@ -243,13 +243,13 @@ func TestConstraintsOfOneKeyThroughTheReleases(t *testing.T) {
 	assert.Equal(t, "b1 b2", fits(33, 3), "2 to 0, and 0 to 3")
 
 	scores := func(minor int) map[string]int64 {
-		b := newBench(minor)
-		b.zones()
-		b.fill(map[string]int{"a1": 2})
-		b.cache.AddPod(podOf("db", labelled("app", "db"), runsOn("b1")))
-		return b.scores(t, podTopologySpread, podOf("p", labelled("app", "web"),
-			spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway),
-			spreads(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway, ofDatabases)))
+		b := newFixture(minor)
+		b.addZonedNodes()
+		b.addWebPods(map[string]int{"a1": 2})
+		b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("b1")))
+		return b.scores(t, podTopologySpread, makePod("p", withLabel("app", "web"),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.ScheduleAnyway, ofDatabases)))
 	}
 	// The raw score of zone a is 2*ln(4) + 2*ln(2) = 4.16, and that of zone b is half as much.
 	assert.Equal(t, map[string]int64{"a1": 50, "a2": 50, "b1": 100, "b2": 100}, scores(32))
@@ -258,24 +258,24 @@ func TestConstraintsOfOneKeyThroughTheReleases(t *testing.T) {
 }
 
 // In v1.19 to v1.23, pods on ineligible nodes count toward their domain if any node in the domain is eligible.
-func TestNodesThatDoNotMatchCountedForTheirZone(t *testing.T) {
+func TestIneligibleNodesCountTowardZoneUpToV123(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
 		fits  string
 	}{{18, "a1"}, {19, "b1"}, {23, "b1"}, {24, "a1"}} {
-		b := newBench(tc.minor)
-		b.node("a1", map[string]string{corev1.LabelTopologyZone: "a", "disk": "ssd"})
-		b.node("a2", zone("a"))
-		b.node("b1", map[string]string{corev1.LabelTopologyZone: "b", "disk": "ssd"})
-		b.node("b2", zone("b"))
-		b.fill(map[string]int{"a2": 2, "b1": 1})
-		assert.Equal(t, tc.fits, b.fits(podOf("p", labelled("app", "web"),
-			spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
+		b := newFixture(tc.minor)
+		b.addNode("a1", map[string]string{corev1.LabelTopologyZone: "a", "disk": "ssd"})
+		b.addNode("a2", zoneLabels("a"))
+		b.addNode("b1", map[string]string{corev1.LabelTopologyZone: "b", "disk": "ssd"})
+		b.addNode("b2", zoneLabels("b"))
+		b.addWebPods(map[string]int{"a2": 2, "b1": 1})
+		assert.Equal(t, tc.fits, b.feasibleNodes(makePod("p", withLabel("app", "web"),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
 			func(p *corev1.Pod) { p.Spec.NodeSelector = map[string]string{"disk": "ssd"} })), "v1.%d", tc.minor)
 	}
 }
 
-func TestImagesThroughTheReleases(t *testing.T) {
+func TestImageLocalityByRelease(t *testing.T) {
 	containers := func(images ...string) (list []corev1.Container) {
 		for _, image := range images {
 			list = append(list, corev1.Container{Name: image, Image: image})
@@ -283,20 +283,20 @@ func TestImagesThroughTheReleases(t *testing.T) {
 		return list
 	}
 	score := func(minor int, pod *corev1.Pod) int64 {
-		b := newBench(minor)
-		b.node("a", nil, func(n *corev1.Node) {
+		b := newFixture(minor)
+		b.addNode("a", nil, func(n *corev1.Node) {
 			n.Status.Images = []corev1.ContainerImage{{Names: []string{"nginx:latest"}, SizeBytes: 900 << 20}}
 		})
-		b.node("b", nil)
+		b.addNode("b", nil)
 		return b.scores(t, imageLocality, pod)["a"]
 	}
-	one := podOf("p", func(p *corev1.Pod) { p.Spec.Containers = containers("nginx") })
+	one := makePod("p", func(p *corev1.Pod) { p.Spec.Containers = containers("nginx") })
 	assert.Equal(t, int64(9), score(11, one), "1 + 10*877/977: its whole size")
 	assert.Equal(t, int64(4), score(12, one), "10*(450-23)/977: on one of two nodes")
-	two := podOf("p", func(p *corev1.Pod) { p.Spec.Containers = containers("nginx", "nginx") })
+	two := makePod("p", func(p *corev1.Pod) { p.Spec.Containers = containers("nginx", "nginx") })
 	assert.Equal(t, int64(89), score(18, two), "877 of 977")
 	assert.Equal(t, int64(44), score(19, two), "877 of 1977")
-	initial := podOf("p", func(p *corev1.Pod) {
+	initial := makePod("p", func(p *corev1.Pod) {
 		p.Spec.InitContainers, p.Spec.Containers = containers("nginx"), containers("other")
 	})
 	assert.Equal(t, int64(0), score(29, initial))

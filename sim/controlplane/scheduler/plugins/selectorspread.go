@@ -51,11 +51,11 @@ func (pl *SelectorSpread) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []
 
 // selector returns a selector for the pods that share pod's Services and controller.
 func (pl *SelectorSpread) selector(pod *corev1.Pod) fwk.Selector {
-	o := owners(pl.listers, pod)
+	o := ownerSelectorsOf(pl.listers, pod)
 	if !pl.features.SelectorSpreadAny {
-		return selectorOf(o.all())
+		return selectorOf(o.merged())
 	}
-	each := o.each()
+	each := o.list()
 	texts := make([]string, len(each))
 	for i := range each {
 		texts[i] = each[i].String()
@@ -114,14 +114,14 @@ func (pl *SelectorSpread) NormalizeScore(_ *fwk.CycleState, nodes []*fwk.NodeInf
 // ownerSelectors holds the selectors of a pod's Services and controller (plugins/helper/spread.go DefaultSelector,
 // v1.36).
 type ownerSelectors struct {
-	services   []map[string]string   // selectors of the pod's Services
-	set        map[string]string     // selector of the pod's ReplicationController
-	of         *metav1.LabelSelector // selector of the pod's ReplicaSet or StatefulSet
-	controller types.UID
+	services           []map[string]string   // selectors of the pod's Services
+	rcSelector         map[string]string     // selector of the pod's ReplicationController
+	controllerSelector *metav1.LabelSelector // selector of the pod's ReplicaSet or StatefulSet
+	controller         types.UID
 }
 
 // ownerSelectorsOf returns the selectors of a pod's Services and controller.
-func owners(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
+func ownerSelectorsOf(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	var o ownerSelectors
 	for _, service := range listers.Services(pod.Namespace) {
 		if len(service.Spec.Selector) > 0 && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels)) {
@@ -136,30 +136,30 @@ func owners(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	switch owner.APIVersion + "/" + owner.Kind {
 	case "v1/ReplicationController":
 		if rc := listers.ReplicationController(pod.Namespace, owner.Name); rc != nil {
-			o.set = rc.Spec.Selector
+			o.rcSelector = rc.Spec.Selector
 		}
 	case "apps/v1/ReplicaSet":
 		if rs := listers.ReplicaSet(pod.Namespace, owner.Name); rs != nil {
-			o.of = rs.Spec.Selector
+			o.controllerSelector = rs.Spec.Selector
 		}
 	case "apps/v1/StatefulSet":
 		if ss := listers.StatefulSet(pod.Namespace, owner.Name); ss != nil {
-			o.of = ss.Spec.Selector
+			o.controllerSelector = ss.Spec.Selector
 		}
 	}
 	return o
 }
 
 // merged returns a selector that requires all the owners' selectors. It is empty if the pod has no owners.
-func (o *ownerSelectors) all() labels.Selector {
+func (o *ownerSelectors) merged() labels.Selector {
 	set := labels.Set{}
 	for _, s := range o.services {
 		maps.Copy(set, s)
 	}
-	maps.Copy(set, o.set)
+	maps.Copy(set, o.rcSelector)
 	selector := set.AsSelector()
-	if o.of != nil {
-		if requirements, ok := fwk.SelectorOf(o.of).Requirements(); ok {
+	if o.controllerSelector != nil {
+		if requirements, ok := fwk.SelectorOf(o.controllerSelector).Requirements(); ok {
 			selector = selector.Add(requirements...)
 		}
 	}
@@ -167,16 +167,16 @@ func (o *ownerSelectors) all() labels.Selector {
 }
 
 // list returns the owners' selectors individually.
-func (o *ownerSelectors) each() []labels.Selector {
+func (o *ownerSelectors) list() []labels.Selector {
 	var each []labels.Selector
 	for _, s := range o.services {
 		each = append(each, labels.SelectorFromSet(s))
 	}
-	if o.set != nil {
-		each = append(each, labels.SelectorFromSet(o.set))
+	if o.rcSelector != nil {
+		each = append(each, labels.SelectorFromSet(o.rcSelector))
 	}
-	if o.of != nil {
-		each = append(each, fwk.SelectorOf(o.of))
+	if o.controllerSelector != nil {
+		each = append(each, fwk.SelectorOf(o.controllerSelector))
 	}
 	return each
 }

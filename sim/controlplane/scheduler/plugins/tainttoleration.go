@@ -12,13 +12,13 @@ import (
 //
 // Models kube-scheduler's TaintToleration plugin (pkg/scheduler/framework/plugins/tainttoleration, v1.36).
 type TaintToleration struct {
-	features *fwk.Features
-	reason   func(*corev1.Taint) string
-	known    map[string]*fwk.Status // statuses cached by reason, since many nodes share a few reasons
+	features    *fwk.Features
+	reason      func(*corev1.Taint) string
+	statusCache map[string]*fwk.Status // statuses cached by reason, since many nodes share a few reasons
 }
 
 func newTaintToleration(f *fwk.Features) *TaintToleration {
-	pl := &TaintToleration{features: f, known: map[string]*fwk.Status{}}
+	pl := &TaintToleration{features: f, statusCache: map[string]*fwk.Status{}}
 	switch { // messages as of v1.17.0, v1.18.0, v1.24.0 and v1.35.0
 	case f.Minor >= 35:
 		pl.reason = func(*corev1.Taint) string { return "node(s) had untolerated taint(s)" }
@@ -39,15 +39,15 @@ func (pl *TaintToleration) Name() string { return taintToleration }
 
 // Filter implements fwk.FilterPlugin.
 func (pl *TaintToleration) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
-	taint, repelled := node.Repels(pod.Pod.Spec.Tolerations)
+	taint, repelled := node.UntoleratedTaint(pod.Pod.Spec.Tolerations)
 	if !repelled {
 		return nil
 	}
 	reason := pl.reason(taint)
-	s := pl.known[reason]
+	s := pl.statusCache[reason]
 	if s == nil {
 		s = fwk.NewStatus(fwk.UnschedulableAndUnresolvable, taintToleration, reason)
-		pl.known[reason] = s
+		pl.statusCache[reason] = s
 	}
 	return s
 }
@@ -60,7 +60,7 @@ func (pl *TaintToleration) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.
 	count := int64(0)
 	for i := range node.Node().Spec.Taints {
 		taint := &node.Node().Spec.Taints[i]
-		if taint.Effect == corev1.TaintEffectPreferNoSchedule && api.Tolerating(pod.Pod.Spec.Tolerations, taint) == nil {
+		if taint.Effect == corev1.TaintEffectPreferNoSchedule && api.FindToleration(pod.Pod.Spec.Tolerations, taint) == nil {
 			count++
 		}
 	}

@@ -14,22 +14,22 @@ import (
 )
 
 // addWebPods adds the given number of app=web pods to each node.
-func (b *bench) fill(counts map[string]int) {
+func (b *fixture) addWebPods(counts map[string]int) {
 	for name, n := range counts { // any order: pod names do not depend on the iteration order
 		for i := range n {
-			b.cache.AddPod(podOf(fmt.Sprintf("%s-%d", name, i), labelled("app", "web"), runsOn(name)))
+			b.cache.AddPod(makePod(fmt.Sprintf("%s-%d", name, i), withLabel("app", "web"), onNode(name)))
 		}
 	}
 }
 
-func (b *bench) zones() {
-	b.node("a1", zone("a"))
-	b.node("a2", zone("a"))
-	b.node("b1", zone("b"))
-	b.node("b2", zone("b"))
+func (b *fixture) addZonedNodes() {
+	b.addNode("a1", zoneLabels("a"))
+	b.addNode("a2", zoneLabels("a"))
+	b.addNode("b1", zoneLabels("b"))
+	b.addNode("b2", zoneLabels("b"))
 }
 
-func spreads(maxSkew int32, key string, when corev1.UnsatisfiableConstraintAction,
+func withSpreadConstraint(maxSkew int32, key string, when corev1.UnsatisfiableConstraintAction,
 	change ...func(*corev1.TopologySpreadConstraint)) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		c := corev1.TopologySpreadConstraint{MaxSkew: maxSkew, TopologyKey: key, WhenUnsatisfiable: when,
@@ -52,36 +52,36 @@ func TestSpreadConstraintsFilter(t *testing.T) {
 		fits   string
 	}{
 		{"zones 3 to 3", map[string]int{"a1": 2, "a2": 1, "b2": 3},
-			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule)), "a1 a2 b1 b2"},
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule)), "a1 a2 b1 b2"},
 		{"zones 3 to 2", map[string]int{"a1": 2, "a2": 1, "b2": 2},
-			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule)), "b1 b2"},
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule)), "b1 b2"},
 		{"nodes 2, 1, 0, 3", map[string]int{"a1": 2, "a2": 1, "b2": 3},
-			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelHostname, corev1.DoNotSchedule)), "b1"},
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule)), "b1"},
 		{"nodes with skew 2", map[string]int{"a1": 2, "a2": 1, "b2": 3},
-			podOf("p", labelled("app", "web"), spreads(2, corev1.LabelHostname, corev1.DoNotSchedule)), "a2 b1"},
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(2, corev1.LabelHostname, corev1.DoNotSchedule)), "a2 b1"},
 		{"a pod that does not count itself", map[string]int{"a1": 1},
-			podOf("p", spreads(1, corev1.LabelHostname, corev1.DoNotSchedule)), "a1 a2 b1 b2"},
-		{"zone and node together", map[string]int{"a1": 1, "b1": 1, "b2": 1}, podOf("p", labelled("app", "web"),
-			spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
-			spreads(1, corev1.LabelHostname, corev1.DoNotSchedule)), "a2"},
-		{"too few domains", map[string]int{"a1": 1, "b1": 1}, podOf("p", labelled("app", "web"),
-			spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
+			makePod("p", withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule)), "a1 a2 b1 b2"},
+		{"zone and node together", map[string]int{"a1": 1, "b1": 1, "b2": 1}, makePod("p", withLabel("app", "web"),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule),
+			withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule)), "a2"},
+		{"too few domains", map[string]int{"a1": 1, "b1": 1}, makePod("p", withLabel("app", "web"),
+			withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
 				func(c *corev1.TopologySpreadConstraint) { c.MinDomains = &three })), ""},
 		{"soft ones refuse nobody", map[string]int{"a1": 5},
-			podOf("p", labelled("app", "web"), spreads(1, corev1.LabelHostname, corev1.ScheduleAnyway)), "a1 a2 b1 b2"},
-		{"a label that no node has", nil, podOf("p", spreads(1, "rack", corev1.DoNotSchedule)), ""},
+			makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelHostname, corev1.ScheduleAnyway)), "a1 a2 b1 b2"},
+		{"a label that no node has", nil, makePod("p", withSpreadConstraint(1, "rack", corev1.DoNotSchedule)), ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			b := newBench(36)
-			b.zones()
-			b.fill(tc.counts)
-			assert.Equal(t, tc.fits, b.fits(tc.pod))
+			b := newFixture(36)
+			b.addZonedNodes()
+			b.addWebPods(tc.counts)
+			assert.Equal(t, tc.fits, b.feasibleNodes(tc.pod))
 		})
 	}
 }
 
 // feasibleNodes returns the space-separated names of the nodes on which p fits.
-func (b *bench) fits(p *corev1.Pod) string {
+func (b *fixture) feasibleNodes(p *corev1.Pod) string {
 	text := ""
 	for _, name := range []string{"a1", "a2", "b1", "b2"} {
 		if reasons, _ := b.filter(p, name); reasons == nil {
@@ -94,7 +94,7 @@ func (b *bench) fits(p *corev1.Pod) string {
 	return text
 }
 
-func TestCordonedNodesCountUnlessTaintsAreHonoured(t *testing.T) {
+func TestTaintedNodesCountUnlessTaintsAreHonored(t *testing.T) {
 	honor := corev1.NodeInclusionPolicyHonor
 	repelling := func(n *corev1.Node) { n.Spec.Taints = []corev1.Taint{{Key: "k", Effect: corev1.TaintEffectNoSchedule}} }
 	for _, tc := range []struct {
@@ -102,11 +102,11 @@ func TestCordonedNodesCountUnlessTaintsAreHonoured(t *testing.T) {
 		policy *corev1.NodeInclusionPolicy
 		fits   bool
 	}{{36, nil, false}, {36, &honor, true}, {24, &honor, false}} {
-		b := newBench(tc.minor)
-		b.node("a1", zone("a"))
-		b.node("b1", zone("b"), repelling)
-		b.fill(map[string]int{"a1": 1})
-		reasons, _ := b.filter(podOf("p", labelled("app", "web"), spreads(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
+		b := newFixture(tc.minor)
+		b.addNode("a1", zoneLabels("a"))
+		b.addNode("b1", zoneLabels("b"), repelling)
+		b.addWebPods(map[string]int{"a1": 1})
+		reasons, _ := b.filter(makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelTopologyZone, corev1.DoNotSchedule,
 			func(c *corev1.TopologySpreadConstraint) { c.NodeTaintsPolicy = tc.policy })), "a1")
 		assert.Equal(t, tc.fits, reasons == nil, "v1.%d", tc.minor)
 	}
@@ -114,34 +114,34 @@ func TestCordonedNodesCountUnlessTaintsAreHonoured(t *testing.T) {
 
 // Terminating pods do not count toward spreading, so a replacement may go to the same domain.
 func TestTerminatingPodsDoNotCount(t *testing.T) {
-	b := newBench(36)
-	b.zones()
-	b.fill(map[string]int{"a1": 1, "b1": 1, "b2": 1, "a2": 1})
-	p := podOf("p", labelled("app", "web"), spreads(1, corev1.LabelHostname, corev1.DoNotSchedule))
-	assert.Equal(t, "a1 a2 b1 b2", b.fits(p))
-	going := podOf("a1-0", labelled("app", "web"), runsOn("a1"))
+	b := newFixture(36)
+	b.addZonedNodes()
+	b.addWebPods(map[string]int{"a1": 1, "b1": 1, "b2": 1, "a2": 1})
+	p := makePod("p", withLabel("app", "web"), withSpreadConstraint(1, corev1.LabelHostname, corev1.DoNotSchedule))
+	assert.Equal(t, "a1 a2 b1 b2", b.feasibleNodes(p))
+	going := makePod("a1-0", withLabel("app", "web"), onNode("a1"))
 	now := metav1.Now()
 	going.DeletionTimestamp = &now
 	b.cache.UpdatePod(going)
-	assert.Equal(t, "a1", b.fits(p))
+	assert.Equal(t, "a1", b.feasibleNodes(p))
 }
 
 // The default spread constraints apply to pods that belong to a Service or controller. The expected scores use
 // upstream's floating-point formula.
 func TestSystemDefaultSpreading(t *testing.T) {
 	yes := true
-	owned := podOf("p", labelled("app", "web"), func(p *corev1.Pod) {
+	owned := makePod("p", withLabel("app", "web"), func(p *corev1.Pod) {
 		p.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web",
 			Controller: &yes}}
 	})
 	counts := map[string]int{"a1": 2, "a2": 1, "b1": 0, "b2": 1}
-	b := newBench(36)
-	b.zones()
-	b.fill(counts)
+	b := newFixture(36)
+	b.addZonedNodes()
+	b.addWebPods(counts)
 	assert.Nil(t, b.scores(t, podTopologySpread, owned), "its ReplicaSet is not known")
 	rs := &appsv1.ReplicaSet{}
 	rs.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}
-	b.sets["web"] = rs
+	b.replicaSets["web"] = rs
 
 	raw, zones := map[string]float64{}, map[string]int{"a": 3, "b": 1}
 	lowest, highest := math.Inf(1), 0.0
@@ -155,17 +155,17 @@ func TestSystemDefaultSpreading(t *testing.T) {
 	}
 	assert.Equal(t, want, b.scores(t, podTopologySpread, owned))
 
-	b.sets = map[string]*appsv1.ReplicaSet{}
+	b.replicaSets = map[string]*appsv1.ReplicaSet{}
 	service := &corev1.Service{}
 	service.Spec.Selector = map[string]string{"app": "web"}
 	b.services = []*corev1.Service{service}
-	assert.Equal(t, want, b.scores(t, podTopologySpread, podOf("q", labelled("app", "web"))), "a Service's pod")
-	assert.Nil(t, b.scores(t, podTopologySpread, podOf("q", labelled("app", "other"))))
+	assert.Equal(t, want, b.scores(t, podTopologySpread, makePod("q", withLabel("app", "web"))), "a Service's pod")
+	assert.Nil(t, b.scores(t, podTopologySpread, makePod("q", withLabel("app", "other"))))
 
-	old := newBench(19)
-	old.zones()
+	old := newFixture(19)
+	old.addZonedNodes()
 	old.services = b.services
-	assert.Nil(t, old.scores(t, podTopologySpread, podOf("q", labelled("app", "web"))), "not before v1.20")
+	assert.Nil(t, old.scores(t, podTopologySpread, makePod("q", withLabel("app", "web"))), "not before v1.20")
 }
 
 func TestNaturalLogarithm(t *testing.T) {
@@ -174,22 +174,22 @@ func TestNaturalLogarithm(t *testing.T) {
 	}
 }
 
-func nearTo(app, key string) []corev1.PodAffinityTerm {
+func affinityTerms(app, key string) []corev1.PodAffinityTerm {
 	return []corev1.PodAffinityTerm{{TopologyKey: key,
 		LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": app}}}}
 }
 
-func wants(app, key string) func(*corev1.Pod) {
+func withPodAffinity(app, key string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
-			RequiredDuringSchedulingIgnoredDuringExecution: nearTo(app, key)}}
+			RequiredDuringSchedulingIgnoredDuringExecution: affinityTerms(app, key)}}
 	}
 }
 
-func refuses(app, key string) func(*corev1.Pod) {
+func withPodAntiAffinity(app, key string) func(*corev1.Pod) {
 	return func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
-			RequiredDuringSchedulingIgnoredDuringExecution: nearTo(app, key)}}
+			RequiredDuringSchedulingIgnoredDuringExecution: affinityTerms(app, key)}}
 	}
 }
 
@@ -201,37 +201,37 @@ func TestInterPodAffinityFilter(t *testing.T) {
 		fits  string
 		why   string
 	}{
-		{"near, by zone", []*corev1.Pod{podOf("db", labelled("app", "db"), runsOn("a1"))},
-			podOf("p", wants("db", corev1.LabelTopologyZone)), "a1 a2", "node(s) didn't match pod affinity rules"},
-		{"nobody to be near to", nil, podOf("p", wants("db", corev1.LabelTopologyZone)), "",
+		{"near, by zone", []*corev1.Pod{makePod("db", withLabel("app", "db"), onNode("a1"))},
+			makePod("p", withPodAffinity("db", corev1.LabelTopologyZone)), "a1 a2", "node(s) didn't match pod affinity rules"},
+		{"nobody to be near to", nil, makePod("p", withPodAffinity("db", corev1.LabelTopologyZone)), "",
 			"node(s) didn't match pod affinity rules"},
 		{"the first of its kind may go anywhere", nil,
-			podOf("p", labelled("app", "db"), wants("db", corev1.LabelTopologyZone)), "a1 a2 b1 b2", ""},
-		{"away from its kind", []*corev1.Pod{podOf("q", labelled("app", "web"), runsOn("b1"))},
-			podOf("p", labelled("app", "web"), refuses("web", corev1.LabelHostname)), "a1 a2 b2",
+			makePod("p", withLabel("app", "db"), withPodAffinity("db", corev1.LabelTopologyZone)), "a1 a2 b1 b2", ""},
+		{"away from its kind", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"))},
+			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname)), "a1 a2 b2",
 			"node(s) didn't match pod anti-affinity rules"},
 		{"refused by those that are there", []*corev1.Pod{
-			podOf("q", labelled("app", "lonely"), refuses("web", corev1.LabelTopologyZone), runsOn("b1"))},
-			podOf("p", labelled("app", "web")), "a1 a2", "node(s) didn't satisfy existing pods anti-affinity rules"},
-		{"those of another namespace do not matter", []*corev1.Pod{podOf("q", labelled("app", "web"), runsOn("b1"),
+			makePod("q", withLabel("app", "lonely"), withPodAntiAffinity("web", corev1.LabelTopologyZone), onNode("b1"))},
+			makePod("p", withLabel("app", "web")), "a1 a2", "node(s) didn't satisfy existing pods anti-affinity rules"},
+		{"those of another namespace do not matter", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"),
 			func(p *corev1.Pod) { p.Namespace = "other" })},
-			podOf("p", labelled("app", "web"), refuses("web", corev1.LabelHostname)), "a1 a2 b1 b2", ""},
-		{"unless the term says so", []*corev1.Pod{podOf("q", labelled("app", "web"), runsOn("b1"),
+			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname)), "a1 a2 b1 b2", ""},
+		{"unless the term says so", []*corev1.Pod{makePod("q", withLabel("app", "web"), onNode("b1"),
 			func(p *corev1.Pod) { p.Namespace = "other" })},
-			podOf("p", labelled("app", "web"), refuses("web", corev1.LabelHostname), func(p *corev1.Pod) {
+			makePod("p", withLabel("app", "web"), withPodAntiAffinity("web", corev1.LabelHostname), func(p *corev1.Pod) {
 				p.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].NamespaceSelector =
 					&metav1.LabelSelector{MatchLabels: map[string]string{"team": "x"}}
 			}), "a1 a2 b2", "node(s) didn't match pod anti-affinity rules"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			b := newBench(36)
-			b.zones()
-			b.spaces = []*corev1.Namespace{{ObjectMeta: metav1.ObjectMeta{Name: "default"}},
+			b := newFixture(36)
+			b.addZonedNodes()
+			b.namespaces = []*corev1.Namespace{{ObjectMeta: metav1.ObjectMeta{Name: "default"}},
 				{ObjectMeta: metav1.ObjectMeta{Name: "other", Labels: map[string]string{"team": "x"}}}}
 			for _, p := range tc.there {
 				b.cache.AddPod(p)
 			}
-			assert.Equal(t, tc.fits, b.fits(tc.pod))
+			assert.Equal(t, tc.fits, b.feasibleNodes(tc.pod))
 			if tc.why != "" {
 				nodeName := "a1"
 				if tc.fits != "" {
@@ -245,14 +245,14 @@ func TestInterPodAffinityFilter(t *testing.T) {
 }
 
 func TestInterPodAffinityScore(t *testing.T) {
-	b := newBench(36)
-	b.zones()
-	b.cache.AddPod(podOf("db", labelled("app", "db"), runsOn("a1")))
-	b.cache.AddPod(podOf("cache", labelled("app", "cache"), runsOn("b2")))
+	b := newFixture(36)
+	b.addZonedNodes()
+	b.cache.AddPod(makePod("db", withLabel("app", "db"), onNode("a1")))
+	b.cache.AddPod(makePod("cache", withLabel("app", "cache"), onNode("b2")))
 	prefers := func(weight int32, app, key string) []corev1.WeightedPodAffinityTerm {
-		return []corev1.WeightedPodAffinityTerm{{Weight: weight, PodAffinityTerm: nearTo(app, key)[0]}}
+		return []corev1.WeightedPodAffinityTerm{{Weight: weight, PodAffinityTerm: affinityTerms(app, key)[0]}}
 	}
-	p := podOf("p", func(p *corev1.Pod) {
+	p := makePod("p", func(p *corev1.Pod) {
 		p.Spec.Affinity = &corev1.Affinity{
 			PodAffinity: &corev1.PodAffinity{
 				PreferredDuringSchedulingIgnoredDuringExecution: prefers(10, "db", corev1.LabelTopologyZone)},
@@ -260,16 +260,16 @@ func TestInterPodAffinityScore(t *testing.T) {
 				PreferredDuringSchedulingIgnoredDuringExecution: prefers(10, "cache", corev1.LabelHostname)}}
 	})
 	assert.Equal(t, map[string]int64{"a1": 100, "a2": 100, "b1": 50, "b2": 0}, b.scores(t, interPodAffinity, p))
-	assert.Nil(t, b.scores(t, interPodAffinity, podOf("q")), "nobody prefers anything")
+	assert.Nil(t, b.scores(t, interPodAffinity, makePod("q")), "nobody prefers anything")
 
-	b.cache.AddPod(podOf("fan", labelled("app", "fan"), wants("star", corev1.LabelHostname), runsOn("b1")))
+	b.cache.AddPod(makePod("fan", withLabel("app", "fan"), withPodAffinity("star", corev1.LabelHostname), onNode("b1")))
 	assert.Equal(t, map[string]int64{"a1": 0, "a2": 0, "b1": 100, "b2": 0},
-		b.scores(t, interPodAffinity, podOf("star", labelled("app", "star"))), "a fan is pleased")
+		b.scores(t, interPodAffinity, makePod("star", withLabel("app", "star"))), "a fan is pleased")
 }
 
-func TestWeightsOfReleases(t *testing.T) {
+func TestScoreWeightsByRelease(t *testing.T) {
 	weights := func(minor int) map[string]int64 {
-		b, of := newBench(minor), map[string]int64{}
+		b, of := newFixture(minor), map[string]int64{}
 		for _, w := range Default(b.Framework, b.features) {
 			if _, scores := w.Plugin.(fwk.ScorePlugin); scores {
 				of[w.Name()] = w.Weight

@@ -58,7 +58,7 @@ func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 		case claim.DeletionTimestamp != nil:
 			reason = fmt.Sprintf("persistentvolumeclaim %q is being deleted", name)
 		case ephemeral:
-			if err := api.OwnsClaim(pod.Pod, claim); err != nil {
+			if err := api.CheckClaimOwner(pod.Pod, claim); err != nil {
 				reason = err.Error()
 			}
 		}
@@ -89,7 +89,7 @@ func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.No
 		if claim == nil {
 			continue
 		}
-		reaches := func(v *corev1.PersistentVolume) bool { return fwk.ReachesVolume(node.Node(), v) }
+		reaches := func(v *corev1.PersistentVolume) bool { return fwk.CanAccessVolume(node.Node(), v) }
 		if claim.Spec.VolumeName != "" {
 			if v := pl.listers.PersistentVolume(claim.Spec.VolumeName); v != nil && !reaches(v) {
 				return pl.conflict

@@ -17,27 +17,27 @@ type PreEnqueueCheck func(pod *fwk.PodInfo) bool
 // once their backoff expires. check may be nil.
 func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.Change, check PreEnqueueCheck) {
 	interest := q.isEventOfInterest(change.Event)
-	if interest || q.config.Features.Minor < 30 { // before v1.30, even unregistered events are recorded (K@1.29, K@1.30:internal/queue/scheduling_queue.go)
-		q.miss(change)
+	if interest || q.config.Features.Minor < 30 { // before v1.30, even unregistered events are recorded (v1.29, v1.30 internal/queue/scheduling_queue.go)
+		q.recordInFlightChanges(change)
 	}
-	if len(q.pool) > 0 && interest {
+	if len(q.unschedulable) > 0 && interest {
 		q.moveMatching(&change, check)
 	}
 }
 
 // Idle reports whether no pod is unschedulable or in flight, in which case cluster events can be ignored.
-func (q *PriorityQueue) Idle() bool { return len(q.pool) == 0 && len(q.inFlight) == 0 }
+func (q *PriorityQueue) Idle() bool { return len(q.unschedulable) == 0 && len(q.inFlight) == 0 }
 
 // moveMatching makes one pass over the unschedulable pool and requeues the pods that change may help. A removed pod's
 // slot is filled by the last pod and examined again. Gated pods that return to the pool are not revisited.
 func (q *PriorityQueue) moveMatching(change *fwk.Change, check PreEnqueueCheck) {
-	for i, left := 0, len(q.pool); left > 0; left-- {
-		info := q.pool[i]
-		if check != nil && !check(info.PodInfo) || !q.hears(info, change.Event) || !q.isPodWorthRequeuing(info, change) {
+	for i, left := 0, len(q.unschedulable); left > 0; left-- {
+		info := q.unschedulable[i]
+		if check != nil && !check(info.PodInfo) || !q.mayUngate(info, change.Event) || !q.isPodWorthRequeuing(info, change) {
 			i++
 			continue
 		}
-		q.wake(info)
+		q.requeueFromPool(info)
 	}
 }
 
@@ -46,7 +46,7 @@ func (q *PriorityQueue) moveMatching(change *fwk.Change, check PreEnqueueCheck) 
 func (q *PriorityQueue) AssignedPodAdded(change fwk.Change, namespaceLabels map[string]string) {
 	q.MoveAllToActiveOrBackoffQueue(change, func(pod *fwk.PodInfo) bool {
 		info := q.byUID[pod.Pod.UID]
-		if info != nil && q.config.Features.PlacedPodsWakeSpread &&
+		if info != nil && q.config.Features.RequeueSpreadOnAssign &&
 			slices.Contains(info.UnschedulablePlugins, "PodTopologySpread") &&
 			pod.Pod.Namespace == change.NewPod.Namespace {
 			return true
@@ -60,12 +60,12 @@ func (q *PriorityQueue) AssignedPodAdded(change fwk.Change, namespaceLabels map[
 	})
 }
 
-func (q *PriorityQueue) miss(changes ...fwk.Change) {
+func (q *PriorityQueue) recordInFlightChanges(changes ...fwk.Change) {
 	if len(q.inFlight) == 0 {
 		return
 	}
 	for _, change := range changes {
-		q.missed = append(q.missed, missedChange{change, q.kernel.Cause()})
+		q.inFlightChanges = append(q.inFlightChanges, inFlightChange{change, q.kernel.Cause()})
 	}
 }
 
@@ -82,7 +82,7 @@ func (q *PriorityQueue) isEventOfInterest(event fwk.ClusterEvent) bool {
 }
 
 // mayUngate reports whether a pod is not gated, or is gated by a plugin that has registered for event.
-func (q *PriorityQueue) hears(info *QueuedPodInfo, event fwk.ClusterEvent) bool {
+func (q *PriorityQueue) mayUngate(info *QueuedPodInfo, event fwk.ClusterEvent) bool {
 	if info.gatingPlugin == "" {
 		return true
 	}
@@ -110,9 +110,9 @@ func (q *PriorityQueue) isPodWorthRequeuing(info *QueuedPodInfo, change *fwk.Cha
 }
 
 // requeueFromPool moves a pod out of the unschedulable pool and attributes that to the current cause.
-func (q *PriorityQueue) wake(info *QueuedPodInfo) {
-	q.explain(info, q.kernel.Cause())
-	q.take(info)
+func (q *PriorityQueue) requeueFromPool(info *QueuedPodInfo) {
+	q.setCause(info, q.kernel.Cause())
+	q.remove(info)
 	q.requeue(info)
 }
 
@@ -125,7 +125,7 @@ func (q *PriorityQueue) requeue(info *QueuedPodInfo) {
 	q.moveToActiveQ(info)
 }
 
-func (q *PriorityQueue) explain(info *QueuedPodInfo, cause sim.EventID) {
+func (q *PriorityQueue) setCause(info *QueuedPodInfo, cause sim.EventID) {
 	info.Cause = cause
 	info.Since = 0
 	info.Wait = 0
@@ -136,24 +136,24 @@ func (q *PriorityQueue) explain(info *QueuedPodInfo, cause sim.EventID) {
 // since v1.33), and every 30s for pods that have been unschedulable for too long.
 func (q *PriorityQueue) Run() {
 	q.started, q.running = q.kernel.Now(), true
-	q.scheduleBackoff()
-	q.scheduleLeftover()
+	q.scheduleBackoffFlush()
+	q.scheduleLeftoverFlush()
 }
 
 // backoffWindow is the interval of the backoff flush (backoff_queue.go backoffQOrderingWindowDuration).
-const window = time.Second
+const backoffWindow = time.Second
 
-func alignToWindow(t sim.Time) sim.Time { return t - t%sim.Time(window) }
+func alignToWindow(t sim.Time) sim.Time { return t - t%sim.Time(backoffWindow) }
 
 // backoffTime returns when the pod's backoff ends. The backoff is 1s after the first rejection or error and doubles up
 // to 10s. There is none up to v1.13.
 func (q *PriorityQueue) backoffTime(info *QueuedPodInfo) sim.Time {
-	count := info.unschedulable
+	count := info.unschedulableCount
 	switch {
 	case q.config.Features.BackoffByAttempts:
-		count = info.tries
-	case info.errors > 0:
-		count = info.errors
+		count = info.failureCount
+	case info.consecutiveErrors > 0:
+		count = info.consecutiveErrors
 	}
 	if count == 0 || q.config.PodMaxBackoff == 0 || !q.config.Features.Backoff {
 		return 0
@@ -179,23 +179,23 @@ func (q *PriorityQueue) isPodBackingoff(info *QueuedPodInfo) bool {
 }
 
 // scheduleBackoffFlush sets the timer for the first tick at which some pod's backoff has expired.
-func (q *PriorityQueue) scheduleBackoff() {
+func (q *PriorityQueue) scheduleBackoffFlush() {
 	first := q.backoff.peek()
-	if f := q.failed.peek(); f != nil && (first == nil || q.backoffTime(f) < q.backoffTime(first)) {
+	if f := q.errorBackoff.peek(); f != nil && (first == nil || q.backoffTime(f) < q.backoffTime(first)) {
 		first = f
 	}
-	q.backoffAt.Stop()
+	q.backoffTimer.Stop()
 	if first == nil || !q.running {
 		return
 	}
 	over := q.backoffTime(first)
 	var tick sim.Time
 	if q.config.Features.PopFromBackoffQ {
-		tick = alignToWindow(max(over, q.kernel.Now())).Add(window)
+		tick = alignToWindow(max(over, q.kernel.Now())).Add(backoffWindow)
 	} else {
-		tick = nextTick(q.started, max(over, q.kernel.Now()), window)
+		tick = nextTick(q.started, max(over, q.kernel.Now()), backoffWindow)
 	}
-	q.backoffAt = q.config.Scope.At(tick, "flush back-off", q.flushBackoffQCompleted)
+	q.backoffTimer = q.config.Scope.At(tick, "flush back-off", q.flushBackoffQCompleted)
 }
 
 // nextTick returns the first tick at or after t of a ticker with the given start time and interval.
@@ -205,35 +205,35 @@ func nextTick(started, t sim.Time, interval time.Duration) sim.Time {
 }
 
 func (q *PriorityQueue) flushBackoffQCompleted() {
-	for _, h := range [...]*podHeap{&q.backoff, &q.failed} {
+	for _, h := range [...]*podHeap{&q.backoff, &q.errorBackoff} {
 		for {
 			info := h.peek()
 			if info == nil || q.isPodBackingoff(info) {
 				break
 			}
-			q.take(info)
-			info.Since, info.Wait = info.Failed, q.kernel.Now().Sub(info.Timestamp)
+			q.remove(info)
+			info.Since, info.Wait = info.LastFailure, q.kernel.Now().Sub(info.Timestamp)
 			info.Setting = "podInitialBackoffSeconds"
-			if q.backoffTime(info).Sub(info.Timestamp) >= q.config.PodMaxBackoff-window {
+			if q.backoffTime(info).Sub(info.Timestamp) >= q.config.PodMaxBackoff-backoffWindow {
 				info.Setting = "podMaxBackoffSeconds"
 			}
 			if info.Cause == 0 {
-				info.Cause = info.Failed
+				info.Cause = info.LastFailure
 			}
 			q.moveToActiveQ(info)
 		}
 	}
-	q.scheduleBackoff()
+	q.scheduleBackoffFlush()
 }
 
 // scheduleLeftoverFlush sets the timer for the first tick at which some pod has been unschedulable for too long. It
 // ignores gated pods.
-func (q *PriorityQueue) scheduleLeftover() {
-	if !q.running || q.leftoverAt.Pending() || q.config.PodMaxInUnschedulablePods == 0 {
+func (q *PriorityQueue) scheduleLeftoverFlush() {
+	if !q.running || q.leftoverTimer.Pending() || q.config.PodMaxInUnschedulablePods == 0 {
 		return // a pending flush schedules the next one, even if its pod has left the pool
 	}
 	oldest := sim.Time(-1)
-	for _, info := range q.pool {
+	for _, info := range q.unschedulable {
 		if info.gatingPlugin == "" && (oldest < 0 || info.Timestamp < oldest) {
 			oldest = info.Timestamp
 		}
@@ -242,32 +242,32 @@ func (q *PriorityQueue) scheduleLeftover() {
 		return
 	}
 	due := oldest.Add(q.config.PodMaxInUnschedulablePods) + 1 // the pod must have waited strictly longer than the limit
-	q.leftoverAt = q.config.Scope.At(nextTick(q.started, max(due, q.kernel.Now()+1), flushInterval), "flush unschedulable",
+	q.leftoverTimer = q.config.Scope.At(nextTick(q.started, max(due, q.kernel.Now()+1), flushInterval), "flush unschedulable",
 		q.flushUnschedulablePodsLeftover)
 }
 
 func (q *PriorityQueue) flushUnschedulablePodsLeftover() {
 	now := q.kernel.Now()
-	for i, left := 0, len(q.pool); left > 0; left-- {
-		info := q.pool[i]
+	for i, left := 0, len(q.unschedulable); left > 0; left-- {
+		info := q.unschedulable[i]
 		if info.gatingPlugin != "" || now.Sub(info.Timestamp) <= q.config.PodMaxInUnschedulablePods {
 			i++
 			continue
 		}
-		q.explain(info, info.Failed)
-		info.Since = info.Failed
+		q.setCause(info, info.LastFailure)
+		info.Since = info.LastFailure
 		info.Wait = now.Sub(info.Timestamp)
 		info.Setting = "pod-max-in-unschedulable-pods-duration"
-		q.take(info)
+		q.remove(info)
 		q.requeue(info)
 	}
-	q.scheduleLeftover()
+	q.scheduleLeftoverFlush()
 }
 
 // PendingPods returns all queued pods, in an arbitrary but deterministic order.
 func (q *PriorityQueue) PendingPods() []*corev1.Pod {
 	var pods []*corev1.Pod
-	for _, list := range [...][]*QueuedPodInfo{q.active.items, q.backoff.items, q.failed.items, q.pool} {
+	for _, list := range [...][]*QueuedPodInfo{q.active.items, q.backoff.items, q.errorBackoff.items, q.unschedulable} {
 		for _, info := range list {
 			pods = append(pods, info.Pod)
 		}

@@ -56,7 +56,7 @@ func (n *Nominator) DeleteNominatedPodIfExists(uid types.UID) {
 }
 
 // HasNominatedPods reports whether any pod is nominated to a node.
-func (n *Nominator) Nominates() bool { return len(n.nodeOf) > 0 }
+func (n *Nominator) HasNominatedPods() bool { return len(n.nodeOf) > 0 }
 
 // NominatedPodsForNode returns the pods nominated to a node. The slice must not be modified.
 func (n *Nominator) NominatedPodsForNode(node string) []*fwk.PodInfo { return n.byNode[node] }

@@ -17,11 +17,11 @@ import (
 )
 
 // fakeFitPlugin registers for pod deletions, with a hint that accepts only a pod named "helpful".
-type fit struct{}
+type fakeFitPlugin struct{}
 
-func (fit) Name() string { return "Fit" }
+func (fakeFitPlugin) Name() string { return "Fit" }
 
-func (fit) EventsToRegister() []fwk.ClusterEventWithHint {
+func (fakeFitPlugin) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{{Event: fwk.ClusterEvent{Resource: fwk.Pod, Action: fwk.Delete},
 		Hint: func(_ *fwk.PodInfo, c *fwk.Change) bool { return c.OldPod.Name == "helpful" }}}
 }
@@ -30,7 +30,7 @@ func newQueue(k *sim.Kernel, minor int) *PriorityQueue {
 	f := fwk.FeaturesOf(api.ReleaseOf(minor))
 	return New(Config{Scope: k.Root(), Features: f, PodInitialBackoff: DefaultPodInitialBackoff,
 		PodMaxBackoff: DefaultPodMaxBackoff, PodMaxInUnschedulablePods: f.PodMaxInUnschedulablePods,
-		EnqueueExtensions: []fwk.EnqueueExtensions{fit{}}})
+		EnqueueExtensions: []fwk.EnqueueExtensions{fakeFitPlugin{}}})
 }
 
 func podInfo(name string, priority int32) *fwk.PodInfo {
@@ -39,11 +39,11 @@ func podInfo(name string, priority int32) *fwk.PodInfo {
 	return fwk.NewPodInfo(p, fwk.FeaturesOf(api.ReleaseOf(36)), nil)
 }
 
-func deleted(name string) fwk.Change {
+func podDeletion(name string) fwk.Change {
 	return fwk.Change{Event: fwk.ClusterEvent{Resource: fwk.AssignedPod, Action: fwk.Delete}, OldPod: podInfo(name, 0).Pod}
 }
 
-func TestPriorityThenAge(t *testing.T) {
+func TestPodsAreOrderedByPriorityThenAge(t *testing.T) {
 	k := sim.New(1)
 	defer k.Close()
 	q := newQueue(k, 36)
@@ -96,14 +96,14 @@ func TestBackoffTimes(t *testing.T) {
 	}
 }
 
-func TestEventInFlightIsNotLost(t *testing.T) {
+func TestInFlightPodDoesNotMissEvents(t *testing.T) {
 	for _, minor := range []int{31, 36} {
 		k := sim.New(1)
 		q := newQueue(k, minor)
 		q.Run()
 		q.Add(podInfo("p", 0))
 		info := q.TryPop()
-		q.MoveAllToActiveOrBackoffQueue(deleted("helpful"), nil)
+		q.MoveAllToActiveOrBackoffQueue(podDeletion("helpful"), nil)
 		info.UnschedulablePlugins = []string{"Fit"}
 		q.AddUnschedulableIfNotPresent(info)
 		_, backoff, pool := q.Len()
@@ -113,7 +113,7 @@ func TestEventInFlightIsNotLost(t *testing.T) {
 	}
 }
 
-func TestHintsAreAskedFromV132(t *testing.T) {
+func TestQueueingHintsAreUsedSinceV132(t *testing.T) {
 	for _, tc := range []struct {
 		minor int
 		moved bool
@@ -125,7 +125,7 @@ func TestHintsAreAskedFromV132(t *testing.T) {
 		info := q.TryPop()
 		info.UnschedulablePlugins = []string{"Fit"}
 		q.AddUnschedulableIfNotPresent(info)
-		q.MoveAllToActiveOrBackoffQueue(deleted("useless"), nil)
+		q.MoveAllToActiveOrBackoffQueue(podDeletion("useless"), nil)
 		_, backoff, _ := q.Len()
 		assert.Equal(t, tc.moved, backoff == 1, "v1.%d", tc.minor)
 		k.Close()
@@ -133,7 +133,7 @@ func TestHintsAreAskedFromV132(t *testing.T) {
 }
 
 // After any sequence of operations, every pod that was not scheduled or deleted is in exactly one part of the queue.
-func TestQueueKeepsEveryPodOnce(t *testing.T) {
+func TestQueueHoldsEachPodExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		k := sim.New(1)
 		defer k.Close()
@@ -166,7 +166,7 @@ func TestQueueKeepsEveryPodOnce(t *testing.T) {
 				}
 			},
 			"delete": func(r *rapid.T) { n := name(r); q.Delete(types.UID(n)); delete(there, n) },
-			"event":  func(*rapid.T) { q.MoveAllToActiveOrBackoffQueue(deleted("helpful"), nil) },
+			"event":  func(*rapid.T) { q.MoveAllToActiveOrBackoffQueue(podDeletion("helpful"), nil) },
 			"wait": func(r *rapid.T) {
 				d := time.Duration(rapid.IntRange(1, 60_000).Draw(r, "milliseconds")) * time.Millisecond
 				require.NoError(r, k.RunUntil(k.Now().Add(d)))

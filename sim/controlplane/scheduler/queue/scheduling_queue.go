@@ -37,23 +37,23 @@ type QueuedPodInfo struct {
 	Wait    time.Duration
 	Setting string
 	// LastFailure is the trace event of the pod's last failed attempt.
-	Failed sim.EventID
+	LastFailure sim.EventID
 
-	unschedulable     int // number of rejections
-	errors            int // number of consecutive errors
-	tries             int // number of rejections and errors, for releases that do not distinguish them
-	backoffExpiration sim.Time
-	gatingPlugin      string
-	place             place
-	index             int
-	sequence          uint64 // insertion order, used to break ties
+	unschedulableCount int // number of rejections
+	consecutiveErrors  int // number of consecutive errors
+	failureCount       int // number of rejections and errors, for releases that do not distinguish them
+	backoffExpiration  sim.Time
+	gatingPlugin       string
+	location           queueLocation
+	index              int
+	sequence           uint64 // insertion order, used to break ties
 }
 
 // queueLocation identifies the part of the scheduling queue that holds a pod.
-type place uint8
+type queueLocation uint8
 
 const (
-	nowhere place = iota
+	notQueued queueLocation = iota
 	activeQ
 	backoffQ
 	errorBackoffQ
@@ -78,33 +78,33 @@ type PriorityQueue struct {
 	*Nominator
 	config Config
 	kernel *sim.Kernel
-	hints  []registration
+	hints  []eventRegistration
 
-	byUID    map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
-	active   podHeap
-	backoff  podHeap
-	failed   podHeap // pods that are backing off after an error
-	pool     []*QueuedPodInfo
-	sequence uint64
+	byUID         map[types.UID]*QueuedPodInfo // all queued pods, excluding those in flight
+	active        podHeap
+	backoff       podHeap
+	errorBackoff  podHeap // pods that are backing off after an error
+	unschedulable []*QueuedPodInfo
+	sequence      uint64
 
-	inFlight map[types.UID]*QueuedPodInfo
-	missed   []missedChange // cluster events that occurred while pods were in flight
-	ready    sim.Signal
+	inFlight        map[types.UID]*QueuedPodInfo
+	inFlightChanges []inFlightChange // cluster events that occurred while pods were in flight
+	ready           sim.Signal
 
-	started    sim.Time
-	running    bool
-	backoffAt  sim.Timer
-	leftoverAt sim.Timer
+	started       sim.Time
+	running       bool
+	backoffTimer  sim.Timer
+	leftoverTimer sim.Timer
 }
 
 // inFlightChange is a cluster event that occurred while a pod was being scheduled.
-type missedChange struct {
+type inFlightChange struct {
 	fwk.Change
 	cause sim.EventID
 }
 
 // eventRegistration is a cluster event that a plugin has registered for, with its queueing hint.
-type registration struct {
+type eventRegistration struct {
 	plugin string
 	event  fwk.ClusterEvent
 	hint   fwk.Hint
@@ -121,7 +121,7 @@ func New(config Config) *PriorityQueue {
 		}
 		return less(a, b)
 	}
-	q.failed.less = q.backoff.less
+	q.errorBackoff.less = q.backoff.less
 	for _, pl := range config.EnqueueExtensions {
 		q.register(pl)
 	}
@@ -145,10 +145,10 @@ func (q *PriorityQueue) register(pl fwk.EnqueueExtensions) {
 		if !q.config.Features.QueueingHints {
 			e.Hint = nil
 		}
-		q.hints = append(q.hints, registration{pl.Name(), e.Event, e.Hint})
+		q.hints = append(q.hints, eventRegistration{pl.Name(), e.Event, e.Hint})
 	}
 	if added && !taints && q.config.Features.QueueingHints {
-		q.hints = append(q.hints, registration{plugin: pl.Name(),
+		q.hints = append(q.hints, eventRegistration{plugin: pl.Name(),
 			event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.UpdateNodeTaint}})
 	}
 }
@@ -166,7 +166,7 @@ func less(a, b *QueuedPodInfo) bool {
 
 // Len returns the number of pods in the active queue, the backoff queues and the unschedulable pool.
 func (q *PriorityQueue) Len() (active, backoff, unschedulable int) {
-	return q.active.len(), q.backoff.len() + q.failed.len(), len(q.pool)
+	return q.active.len(), q.backoff.len() + q.errorBackoff.len(), len(q.unschedulable)
 }
 
 // Add adds a new pod to the queue, unless it is already queued or in flight.
@@ -205,7 +205,7 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 	if info == nil {
 		return nil
 	}
-	q.take(info)
+	q.remove(info)
 	info.Attempts++
 	q.inFlight[info.Pod.UID] = info
 	return info
@@ -215,7 +215,7 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 func (q *PriorityQueue) Done(uid types.UID) {
 	delete(q.inFlight, uid)
 	if len(q.inFlight) == 0 {
-		q.missed = q.missed[:0]
+		q.inFlightChanges = q.inFlightChanges[:0]
 	}
 }
 
@@ -228,8 +228,8 @@ func (q *PriorityQueue) AddUnschedulableIfNotPresent(info *QueuedPodInfo) {
 	}
 	q.countFailure(info)
 	info.Timestamp, info.backoffExpiration = q.kernel.Now(), 0
-	q.explain(info, 0)
-	if q.worthRetryingAlready(info) {
+	q.setCause(info, 0)
+	if q.shouldRequeueNow(info) {
 		q.requeue(info)
 		return
 	}
@@ -238,27 +238,27 @@ func (q *PriorityQueue) AddUnschedulableIfNotPresent(info *QueuedPodInfo) {
 
 // countFailure updates the failure counts that determine the pod's backoff.
 func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
-	if q.config.Features.BackoffForgets && q.kernel.Now().Sub(info.Timestamp) > q.config.PodMaxBackoff {
-		info.tries = 0
+	if q.config.Features.BackoffResets && q.kernel.Now().Sub(info.Timestamp) > q.config.PodMaxBackoff {
+		info.failureCount = 0
 	}
-	info.tries++
+	info.failureCount++
 	if len(info.UnschedulablePlugins) == 0 {
-		info.errors++
+		info.consecutiveErrors++
 	} else {
-		info.unschedulable++
-		info.errors = 0
+		info.unschedulableCount++
+		info.consecutiveErrors = 0
 	}
 }
 
 // shouldRequeueNow reports whether a failed pod should skip the unschedulable pool, because it failed with an error or
 // a relevant event occurred while it was in flight.
-func (q *PriorityQueue) worthRetryingAlready(info *QueuedPodInfo) bool {
-	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.ErrorsRetried || !q.config.Features.Backoff) {
+func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
+	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.RetryOnError || !q.config.Features.Backoff) {
 		return true
 	}
-	for i := range q.missed {
-		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.missed[i].Change) {
-			info.Cause = q.missed[i].cause
+	for i := range q.inFlightChanges {
+		if !q.config.Features.QueueingHints || q.isPodWorthRequeuing(info, &q.inFlightChanges[i].Change) {
+			info.Cause = q.inFlightChanges[i].cause
 			return true
 		}
 	}
@@ -268,7 +268,7 @@ func (q *PriorityQueue) worthRetryingAlready(info *QueuedPodInfo) bool {
 // Update stores a newer version of an unscheduled pod and requeues it if the change may make it schedulable.
 func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	if q.inFlight[pod.Pod.UID] != nil && q.config.Features.QueueingHints {
-		q.miss(podChanges(old, pod.Pod)...)
+		q.recordInFlightChanges(podChanges(old, pod.Pod)...)
 		return
 	}
 	info := q.byUID[pod.Pod.UID]
@@ -279,35 +279,35 @@ func (q *PriorityQueue) Update(old *corev1.Pod, pod *fwk.PodInfo) {
 	info.PodInfo = pod
 	q.updateNominatedPod(old, pod)
 	switch {
-	case info.place == activeQ:
+	case info.location == activeQ:
 		q.active.fix(info.index)
 		return
-	case info.place != unschedulablePods && q.config.Features.UpdateEndsBackoff:
+	case info.location != unschedulablePods && q.config.Features.UpdateEndsBackoff:
 		q.Activate(pod.Pod.UID)
 		return
-	case info.place == backoffQ:
+	case info.location == backoffQ:
 		q.backoff.fix(info.index)
 		return
-	case info.place == errorBackoffQ:
-		q.failed.fix(info.index)
+	case info.location == errorBackoffQ:
+		q.errorBackoff.fix(info.index)
 		return
 	}
 	if !q.config.Features.QueueingHints {
 		switch {
-		case !podUpdated(old, pod.Pod):
+		case !isPodUpdated(old, pod.Pod):
 		case q.config.Features.UpdateEndsBackoff:
-			if q.config.Features.BackoffForgets {
-				info.tries = 0
+			if q.config.Features.BackoffResets {
+				info.failureCount = 0
 			}
 			q.Activate(pod.Pod.UID)
 		default:
-			q.wake(info)
+			q.requeueFromPool(info)
 		}
 		return
 	}
 	for _, change := range podChanges(old, pod.Pod) {
 		if q.isPodWorthRequeuing(info, &change) {
-			q.wake(info)
+			q.requeueFromPool(info)
 			return
 		}
 	}
@@ -322,7 +322,7 @@ func podChanges(old, pod *corev1.Pod) []fwk.Change {
 }
 
 // isPodUpdated reports whether anything other than a pod's status has changed, as in scheduling_queue.go.
-func podUpdated(old, pod *corev1.Pod) bool {
+func isPodUpdated(old, pod *corev1.Pod) bool {
 	return old.Generation != pod.Generation || (old.DeletionTimestamp == nil) != (pod.DeletionTimestamp == nil) ||
 		!api.SameLabels(old.Annotations, pod.Annotations) ||
 		len(fwk.PodSchedulingPropertiesChange(old, pod)) > 1 ||
@@ -333,70 +333,70 @@ func podUpdated(old, pod *corev1.Pod) bool {
 func (q *PriorityQueue) Delete(uid types.UID) {
 	q.DeleteNominatedPodIfExists(uid)
 	if info := q.byUID[uid]; info != nil {
-		q.take(info)
+		q.remove(info)
 	}
 }
 
 // Has reports whether a pod is queued or in flight.
-func (q *PriorityQueue) Holds(uid types.UID) bool {
+func (q *PriorityQueue) Has(uid types.UID) bool {
 	return q.byUID[uid] != nil || q.inFlight[uid] != nil
 }
 
 // Activate moves a pod to the active queue immediately, skipping any backoff.
 func (q *PriorityQueue) Activate(uid types.UID) {
-	if info := q.byUID[uid]; info != nil && info.place != activeQ {
-		q.take(info)
-		q.explain(info, q.kernel.Cause())
+	if info := q.byUID[uid]; info != nil && info.location != activeQ {
+		q.remove(info)
+		q.setCause(info, q.kernel.Cause())
 		q.moveToActiveQ(info)
 	}
 }
 
-func (q *PriorityQueue) take(info *QueuedPodInfo) {
-	switch info.place {
+func (q *PriorityQueue) remove(info *QueuedPodInfo) {
+	switch info.location {
 	case activeQ:
 		q.active.remove(info)
 	case backoffQ:
 		q.backoff.remove(info)
 	case errorBackoffQ:
-		q.failed.remove(info)
+		q.errorBackoff.remove(info)
 	case unschedulablePods:
-		last := len(q.pool) - 1
-		q.pool[info.index] = q.pool[last]
-		q.pool[info.index].index = info.index
-		q.pool[last] = nil
-		q.pool = q.pool[:last]
+		last := len(q.unschedulable) - 1
+		q.unschedulable[info.index] = q.unschedulable[last]
+		q.unschedulable[info.index].index = info.index
+		q.unschedulable[last] = nil
+		q.unschedulable = q.unschedulable[:last]
 	}
-	info.place = nowhere
+	info.location = notQueued
 	delete(q.byUID, info.Pod.UID)
 }
 
-func (q *PriorityQueue) put(info *QueuedPodInfo, where place) {
-	info.place = where
+func (q *PriorityQueue) setLocation(info *QueuedPodInfo, where queueLocation) {
+	info.location = where
 	q.byUID[info.Pod.UID] = info
 }
 
 func (q *PriorityQueue) addToPool(info *QueuedPodInfo) {
-	q.put(info, unschedulablePods)
-	info.index = len(q.pool)
-	q.pool = append(q.pool, info)
-	q.scheduleLeftover()
+	q.setLocation(info, unschedulablePods)
+	info.index = len(q.unschedulable)
+	q.unschedulable = append(q.unschedulable, info)
+	q.scheduleLeftoverFlush()
 }
 
 // isGated runs the PreEnqueue plugins and reports whether one of them rejects the pod. It records that plugin as the
 // pod's gating plugin.
-func (q *PriorityQueue) gated(info *QueuedPodInfo) bool {
+func (q *PriorityQueue) isGated(info *QueuedPodInfo) bool {
 	info.gatingPlugin = ""
 	for _, pl := range q.config.PreEnqueue {
 		if s := pl.PreEnqueue(info.Pod); s != nil {
 			info.gatingPlugin = pl.Name()
-			info.UnschedulablePlugins = appendNew(info.UnschedulablePlugins, pl.Name())
+			info.UnschedulablePlugins = appendUnique(info.UnschedulablePlugins, pl.Name())
 			return true
 		}
 	}
 	return false
 }
 
-func appendNew(names []string, name string) []string {
+func appendUnique(names []string, name string) []string {
 	for _, known := range names {
 		if known == name {
 			return names
@@ -411,29 +411,29 @@ func (q *PriorityQueue) moveToActiveQ(info *QueuedPodInfo) bool {
 	if info.Cause == 0 {
 		info.Cause = q.kernel.Cause()
 	}
-	if q.gated(info) {
+	if q.isGated(info) {
 		q.addToPool(info)
 		return false
 	}
-	q.put(info, activeQ)
+	q.setLocation(info, activeQ)
 	q.active.push(info)
 	q.ready.Broadcast()
 	return true
 }
 
 func (q *PriorityQueue) moveToBackoffQ(info *QueuedPodInfo) {
-	if q.config.Features.PopFromBackoffQ && q.gated(info) {
+	if q.config.Features.PopFromBackoffQ && q.isGated(info) {
 		q.addToPool(info)
 		return
 	}
 	if len(info.UnschedulablePlugins) == 0 {
-		q.put(info, errorBackoffQ)
-		q.failed.push(info)
+		q.setLocation(info, errorBackoffQ)
+		q.errorBackoff.push(info)
 	} else {
-		q.put(info, backoffQ)
+		q.setLocation(info, backoffQ)
 		q.backoff.push(info)
 	}
-	q.scheduleBackoff()
+	q.scheduleBackoffFlush()
 	if q.config.Features.PopFromBackoffQ {
 		q.ready.Broadcast()
 	}

@@ -23,7 +23,7 @@ func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) strin
 	// OpenAPI v2 clients reject unknown fields in any object that declares properties.
 	s := object{"type": "object"}
 	if !w.v2 || !root.PreserveUnknownFields {
-		s = w.withMeta(w.custom(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
+		s = w.withMeta(w.convertCRDSchema(root), reflect.TypeFor[metav1.PartialObjectMetadata]())
 	}
 	if len(v.SelectableFields) > 0 {
 		var paths []any
@@ -32,20 +32,20 @@ func (w *writer) defineCustom(gvk schema.GroupVersionKind, v *crd.Version) strin
 		}
 		s["x-kubernetes-selectable-fields"] = paths
 	}
-	name := reversed(gvk.Group) + "." + gvk.Version + "." + gvk.Kind
+	name := reverseDomain(gvk.Group) + "." + gvk.Version + "." + gvk.Kind
 	w.schemas[name] = s
 	return name
 }
 
 // convertCRDSchema converts a CRD's schema to its published OpenAPI form.
-func (w *writer) custom(from *crd.Schema) object {
+func (w *writer) convertCRDSchema(from *crd.Schema) object {
 	if from == nil {
 		return object{}
 	}
 	s := object{}
 	for f, value := range reflect.ValueOf(from).Elem().Fields() {
 		if !value.IsZero() {
-			s[f.Tag.Get("json")] = w.customValue(value.Interface())
+			s[f.Tag.Get("json")] = w.convertCRDValue(value.Interface())
 		}
 	}
 	if from.IntOrString && from.AnyOf == nil && from.AllOf == nil {
@@ -57,30 +57,30 @@ func (w *writer) custom(from *crd.Schema) object {
 		s["required"] = append(own, "kind", "apiVersion")
 	}
 	if w.v2 {
-		forV2(s, from)
+		pruneForV2(s, from)
 	}
 	return s
 }
 
-func (w *writer) customValue(value any) any {
+func (w *writer) convertCRDValue(value any) any {
 	switch v := value.(type) {
 	case *crd.Schema:
-		return w.custom(v)
+		return w.convertCRDSchema(v)
 	case *crd.SchemaOrBool:
 		if v.Schema == nil {
 			return v.Allows
 		}
-		return w.custom(v.Schema)
+		return w.convertCRDSchema(v.Schema)
 	case []*crd.Schema:
 		var list []any
 		for _, s := range v {
-			list = append(list, w.custom(s))
+			list = append(list, w.convertCRDSchema(s))
 		}
 		return list
 	case map[string]*crd.Schema:
 		properties := object{}
 		for name, s := range v { // any order: the loop only fills a map
-			properties[name] = w.custom(s)
+			properties[name] = w.convertCRDSchema(s)
 		}
 		return properties
 	}
@@ -88,7 +88,7 @@ func (w *writer) customValue(value any) any {
 }
 
 // pruneForV2 removes keywords that OpenAPI v2 cannot express or that would make its clients reject valid objects.
-func forV2(s object, from *crd.Schema) {
+func pruneForV2(s object, from *crd.Schema) {
 	drop := []string{"allOf", "anyOf", "oneOf", "not", "nullable", "default"}
 	if from.Nullable || from.PreserveUnknownFields {
 		drop = append(drop, "type", "items", "properties")
@@ -100,7 +100,7 @@ func forV2(s object, from *crd.Schema) {
 	for _, key := range append(drop, "required") {
 		delete(s, key)
 	}
-	set(s, "required", slices.DeleteFunc(slices.Clone(required), func(name string) bool {
+	setIfNotEmpty(s, "required", slices.DeleteFunc(slices.Clone(required), func(name string) bool {
 		return from.Properties[name] != nil && from.Properties[name].Nullable
 	}))
 }

@@ -29,11 +29,11 @@ import (
 
 // swaggerDocumented is an API type with documentation. SwaggerDoc maps field names to descriptions; the key ""
 // describes the type itself.
-type documented interface{ SwaggerDoc() map[string]string }
+type swaggerDocumented interface{ SwaggerDoc() map[string]string }
 
 // stableTypes returns the kinds in the stable API groups, keyed by schema name. It is needed for the list types, which
 // ksim's resources do not refer to.
-func stableTypes() map[string]documented {
+func stableTypes() map[string]swaggerDocumented {
 	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(
 		admissionregistrationv1.AddToScheme, appsv1.AddToScheme, autoscalingv1.AddToScheme,
 		autoscalingv2.AddToScheme, batchv1.AddToScheme, certificatesv1.AddToScheme, coordinationv1.AddToScheme,
@@ -41,10 +41,10 @@ func stableTypes() map[string]documented {
 		networkingv1.AddToScheme, nodev1.AddToScheme, policyv1.AddToScheme, rbacv1.AddToScheme,
 		resourcev1.AddToScheme, schedulingv1.AddToScheme, storagev1.AddToScheme)
 	_ = groups.AddToScheme(scheme) // registering built-in types cannot fail
-	types := map[string]documented{}
+	types := map[string]swaggerDocumented{}
 	for _, t := range scheme.AllKnownTypes() { // any order: the loop only fills a map
-		if d, ok := reflect.New(t).Interface().(documented); ok {
-			types[nameOf(t)] = d
+		if d, ok := reflect.New(t).Interface().(swaggerDocumented); ok {
+			types[schemaName(t)] = d
 		}
 	}
 	return types
@@ -58,9 +58,9 @@ func (w *writer) defineList(item string, gvk schema.GroupVersionKind, listKind s
 		if t := w.stable[name]; t != nil {
 			texts = t.SwaggerDoc()
 		}
-		items := w.described(object{"type": "array", "items": w.ref(item)}, texts["items"])
+		items := w.withDescription(object{"type": "array", "items": w.ref(item)}, texts["items"])
 		list := object{"type": "object", "required": []string{"items"}, "properties": object{"items": items}}
-		w.schemas[name] = w.withMeta(w.described(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
+		w.schemas[name] = w.withMeta(w.withDescription(list, texts[""]), reflect.TypeFor[metav1.PartialObjectMetadataList]())
 	}
 	w.addKind(name, gvk.GroupVersion().WithKind(listKind))
 	return name

@@ -30,7 +30,7 @@ import (
 // documents for aggregated API servers and non-resource paths, OpenAPI v3 as protobuf, and ETags.
 
 // V3MinMinor is the first Kubernetes minor release that serves OpenAPI v3 by default (feature gate OpenAPIV3).
-const V3From = 24
+const V3MinMinor = 24
 
 // object is a JSON object.
 type object = map[string]any
@@ -40,8 +40,8 @@ type Documents struct {
 	builtin *discovery.Catalog
 	types   explain.Definitions
 	markers markers.Table
-	stable  map[string]documented
-	made    map[string]document // v3 documents by path, and the v2 document by format
+	stable  map[string]swaggerDocumented
+	cache   map[string]document // v3 documents by path, and the v2 document by format
 }
 
 type document struct {
@@ -52,21 +52,21 @@ type document struct {
 type memoKey struct{ minor int }
 
 // ForRelease returns the documents of a release. They are shared by all API servers in a run.
-func Of(k *sim.Kernel, release *api.Release) *Documents {
+func ForRelease(k *sim.Kernel, release *api.Release) *Documents {
 	return k.Memo(memoKey{release.Minor}, func() any {
 		return &Documents{builtin: discovery.Builtin(release), types: explain.ReadDefinitions(), markers: markers.Read(),
-			stable: stableTypes(), made: map[string]document{}}
+			stable: stableTypes(), cache: map[string]document{}}
 	}).(*Documents)
 }
 
 // Index returns the document at /openapi/v3.
 func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
 	paths := object{}
-	for _, v := range d.builtin.With(custom, nil).Versions {
+	for _, v := range d.builtin.WithExtensions(custom, nil).Versions {
 		path := discovery.Path(v.GroupVersion)
 		paths[path[1:]] = object{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
 	}
-	maps.DeleteFunc(d.made, func(name string, _ document) bool { // drop cached documents for versions whose last CRD was deleted
+	maps.DeleteFunc(d.cache, func(name string, _ document) bool { // drop cached documents for versions whose last CRD was deleted
 		return strings.HasPrefix(name, "/") && paths[name[1:]] == nil
 	})
 	return json.Marshal(object{"paths": paths})
@@ -74,9 +74,9 @@ func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
 
 // V3 returns the OpenAPI v3 document for a path such as /apis/apps/v1, or nil if no API version has that path.
 func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
-	for _, v := range d.builtin.With(custom, nil).Versions {
+	for _, v := range d.builtin.WithExtensions(custom, nil).Versions {
 		if discovery.Path(v.GroupVersion) == path {
-			return d.once(path, d.hash(v), func() ([]byte, error) { return d.write(false, v) })
+			return d.cached(path, d.hash(v), func() ([]byte, error) { return d.write(false, v) })
 		}
 	}
 	return nil, nil
@@ -84,12 +84,12 @@ func (d *Documents) V3(custom []*api.Resource, path string) ([]byte, error) {
 
 // V2 returns the single OpenAPI v2 document, as JSON or protobuf.
 func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
-	all := d.builtin.With(custom, nil).Versions
-	text, err := d.once("json", d.hash(all...), func() ([]byte, error) { return d.write(true, all...) })
+	all := d.builtin.WithExtensions(custom, nil).Versions
+	text, err := d.cached("json", d.hash(all...), func() ([]byte, error) { return d.write(true, all...) })
 	if err != nil || !protobuf {
 		return text, err
 	}
-	return d.once("protobuf", d.hash(all...), func() ([]byte, error) {
+	return d.cached("protobuf", d.hash(all...), func() ([]byte, error) {
 		parsed, err := openapiv2.ParseDocument(text)
 		if err != nil {
 			return nil, err
@@ -98,15 +98,15 @@ func (d *Documents) V2(custom []*api.Resource, protobuf bool) ([]byte, error) {
 	})
 }
 
-func (d *Documents) once(name, hash string, write func() ([]byte, error)) ([]byte, error) {
-	if d.made[name].hash != hash {
+func (d *Documents) cached(name, hash string, write func() ([]byte, error)) ([]byte, error) {
+	if d.cache[name].hash != hash {
 		body, err := write()
 		if err != nil {
 			return nil, err
 		}
-		d.made[name] = document{hash, body}
+		d.cache[name] = document{hash, body}
 	}
-	return d.made[name].body, nil
+	return d.cache[name].body, nil
 }
 
 // hash returns a value that changes whenever the document for the given API versions changes.
@@ -150,7 +150,7 @@ func (d *Documents) write(v2 bool, versions ...*discovery.Version) ([]byte, erro
 }
 
 // setIfNotEmpty sets o[key] to value unless value is empty.
-func set[T ~string | ~[]string](o object, key string, value T) {
+func setIfNotEmpty[T ~string | ~[]string](o object, key string, value T) {
 	if len(value) > 0 {
 		o[key] = value
 	}

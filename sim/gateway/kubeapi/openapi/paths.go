@@ -24,21 +24,21 @@ import (
 // deprecated paths under /watch, paths below a proxy, and delete operations that return the object.
 
 // parameterMinMinor maps query parameters that older releases lack to the minor release that introduced them.
-var parametersFrom = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
+var parameterMinMinor = map[string]int{"dryRun": 13, "fieldManager": 14, "force": 14, "allowWatchBookmarks": 15,
 	"resourceVersionMatch": 19, "fieldValidation": 25, "sendInitialEvents": 27,
 	"ignoreStoreReadErrorWithClusterBreakingPotential": 32, "stream": 32, "shardSelector": 36}
 
 // applyMinMinor is the first minor release with server-side apply.
-const applyFrom = 16
+const applyMinMinor = 16
 
 // endpoint is a resource or a subresource.
 type endpoint struct {
-	gv      schema.GroupVersion
-	of      *discovery.Resource
-	sub     string
-	kind    schema.GroupVersionKind
-	untyped bool   // ksim has no Go type for the endpoint's kind
-	schema  string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
+	gv          schema.GroupVersion
+	resource    *discovery.Resource
+	subresource string
+	kind        schema.GroupVersionKind
+	untyped     bool   // ksim has no Go type for the endpoint's kind
+	schema      string // schema name of the endpoint's kind; "" for streaming and proxy endpoints
 }
 
 // operation describes one HTTP method on a path.
@@ -47,21 +47,21 @@ type operation struct {
 	id             string // operationId format, in which %s is the group and version
 	description    string
 	options        reflect.Type // the options struct that defines the query parameters
-	body, answer   string       // schema names of the request and response bodies
-	alsoStatuses   []string     // success status codes other than 200
+	body, response string       // schema names of the request and response bodies
+	extraStatuses  []string     // success status codes other than 200
 }
 
 func (w *writer) addVersion(v *discovery.Version) {
 	w.paths[discovery.Path(v.GroupVersion)+"/"] = object{"get": w.operation(&endpoint{gv: v.GroupVersion}, &operation{
 		id: "get%sAPIResources", description: "get available resources",
-		answer: w.define(reflect.TypeFor[metav1.APIResourceList]())})}
+		response: w.define(reflect.TypeFor[metav1.APIResourceList]())})}
 	for i := range v.Resources {
 		r := &v.Resources[i]
-		e := &endpoint{gv: v.GroupVersion, of: r, kind: v.WithKind(r.Kind)}
+		e := &endpoint{gv: v.GroupVersion, resource: r, kind: v.WithKind(r.Kind)}
 		e.schema = w.defineKind(e)
 		w.addVerbs(e, r.Verbs)
 		for _, s := range r.Subresources {
-			sub := &endpoint{gv: e.gv, of: r, sub: s.Name, kind: v.WithKind(s.Kind)}
+			sub := &endpoint{gv: e.gv, resource: r, subresource: s.Name, kind: v.WithKind(s.Kind)}
 			if s.Version != "" {
 				sub.kind.Group, sub.kind.Version = s.Group, s.Version
 			}
@@ -74,15 +74,15 @@ func (w *writer) addVersion(v *discovery.Version) {
 }
 
 // newObject returns an empty object of the endpoint's kind and version.
-func (e *endpoint) object() api.Object {
-	own, _ := discovery.OwnKind(e.sub)
+func (e *endpoint) newObject() api.Object {
+	own, _ := discovery.SubresourceKind(e.subresource)
 	switch {
 	case own != nil:
 		return own
-	case e.of.Stored != nil && e.of.Stored.GVK == e.kind:
-		return e.of.Stored.New()
-	case e.of.Stored != nil:
-		return e.of.Stored.In(e.gv).New()
+	case e.resource.Stored != nil && e.resource.Stored.GVK == e.kind:
+		return e.resource.Stored.New()
+	case e.resource.Stored != nil:
+		return e.resource.Stored.WithVersion(e.gv).New()
 	case e.kind.Kind == "Binding":
 		return &corev1.Binding{}
 	}
@@ -92,8 +92,8 @@ func (e *endpoint) object() api.Object {
 // defineKind adds the schema of the endpoint's kind and returns the schema's name.
 func (w *writer) defineKind(e *endpoint) string {
 	var name string
-	stored := e.of.Stored
-	obj := e.object()
+	stored := e.resource.Stored
+	obj := e.newObject()
 	version := e.kind.GroupVersion().String()
 	_, e.untyped = obj.(*unstructured.Unstructured)
 	switch {
@@ -112,39 +112,39 @@ func (w *writer) defineKind(e *endpoint) string {
 
 func (w *writer) addVerbs(e *endpoint, verbs []string) {
 	root, scope := discovery.Path(e.gv), ""
-	if e.of.Namespaced {
+	if e.resource.Namespaced {
 		root, scope = root+"/namespaces/{namespace}", "Namespaced"
 	}
 	for _, verb := range verbs {
 		o := w.operationFor(e, api.Verb(verb), scope)
-		path := root + "/" + e.of.Name
+		path := root + "/" + e.resource.Name
 		switch {
 		case o == nil:
 			continue
-		case e.sub != "":
-			path += "/{name}/" + e.sub
+		case e.subresource != "":
+			path += "/{name}/" + e.subresource
 		case o.action != "list" && o.action != "deletecollection" && o.action != "post":
 			path += "/{name}"
 		}
 		w.pathItem(path, e)[o.method] = w.operation(e, o)
-		if o.action == "list" && e.of.Namespaced {
-			o.id = "list%s" + e.of.Kind + "ForAllNamespaces"
-			w.pathItem(discovery.Path(e.gv)+"/"+e.of.Name, e)[o.method] = w.operation(e, o)
+		if o.action == "list" && e.resource.Namespaced {
+			o.id = "list%s" + e.resource.Kind + "ForAllNamespaces"
+			w.pathItem(discovery.Path(e.gv)+"/"+e.resource.Name, e)[o.method] = w.operation(e, o)
 		}
 	}
 }
 
 // operationFor returns the operation for a verb. It returns nil for watch, which is a parameter of list.
 func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operation {
-	kind := e.of.Kind
-	what := scope + kind + title(e.sub)
+	kind := e.resource.Kind
+	what := scope + kind + camelCase(e.subresource)
 	specified := "the specified " + kind
 	one := "a " + kind
 	if strings.Contains("AEIOU", kind[:1]) {
 		one = "an " + kind
 	}
-	if e.sub != "" {
-		specified, one = e.sub+" of "+specified, e.sub+" of "+one
+	if e.subresource != "" {
+		specified, one = e.subresource+" of "+specified, e.subresource+" of "+one
 	}
 	if e.schema == "" {
 		return streamOperation(e, verb, what, specified)
@@ -154,7 +154,7 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 		return &operation{"get", "get", "read%s" + what, "read " + specified, nil, "", e.schema, nil}
 	case api.List:
 		listKind := kind + "List"
-		if r := e.of.Stored; r != nil && r.Definition != nil {
+		if r := e.resource.Stored; r != nil && r.Definition != nil {
 			listKind = r.Definition.Spec.Names.ListKind
 		}
 		return &operation{"get", "list", "list%s" + what, "list or watch objects of kind " + kind,
@@ -175,7 +175,7 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 		if verb == api.DeleteCollection {
 			o.id = "delete%sCollection" + what
 			o.description = "delete collection of " + kind
-			o.alsoStatuses = nil
+			o.extraStatuses = nil
 		}
 		return o
 	}
@@ -186,18 +186,18 @@ func (w *writer) operationFor(e *endpoint, verb api.Verb, scope string) *operati
 func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operation {
 	options := map[string]reflect.Type{"log": reflect.TypeFor[corev1.PodLogOptions](),
 		"exec": reflect.TypeFor[corev1.PodExecOptions](), "attach": reflect.TypeFor[corev1.PodAttachOptions](),
-		"portforward": reflect.TypeFor[corev1.PodPortForwardOptions]()}[e.sub]
-	if e.sub == "log" {
+		"portforward": reflect.TypeFor[corev1.PodPortForwardOptions]()}[e.subresource]
+	if e.subresource == "log" {
 		return &operation{method: "get", action: "get", id: "read%s" + what, description: "read " + specified,
 			options: options}
 	}
 	method := cmp.Or(map[api.Verb]string{api.Create: "post", api.Update: "put"}[verb], string(verb))
-	return &operation{method: method, action: "connect", id: "connect%s" + title(method) + what, options: options,
-		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.sub, e.of.Kind)}
+	return &operation{method: method, action: "connect", id: "connect%s" + camelCase(method) + what, options: options,
+		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.subresource, e.resource.Kind)}
 }
 
 // camelCase converts a name separated by dots or dashes to CamelCase.
-func title(name string) string {
+func camelCase(name string) string {
 	var text string
 	for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return r == '.' || r == '-' }) {
 		text += strings.ToUpper(word[:1]) + word[1:]
@@ -225,7 +225,7 @@ func (w *writer) pathItem(path string, e *endpoint) object {
 
 func (w *writer) parameter(in, name, kind, description string) object {
 	p, value := object{"in": in, "name": name}, object{"type": kind, "uniqueItems": true}
-	set(p, "description", description)
+	setIfNotEmpty(p, "description", description)
 	if in == "path" {
 		p["required"] = true
 	}
@@ -243,7 +243,7 @@ func (w *writer) parameter(in, name, kind, description string) object {
 }
 
 // queryParameters returns an operation's query parameters, which are the non-struct fields of its options type.
-func (w *writer) query(o *operation) []any {
+func (w *writer) queryParameters(o *operation) []any {
 	if o.options == nil {
 		return nil
 	}
@@ -258,33 +258,33 @@ func (w *writer) query(o *operation) []any {
 			t = t.Elem()
 		}
 		ofWatch := o.action == "deletecollection" && (f.Name == "watch" || f.Name == "allowWatchBookmarks")
-		if t.Kind() != reflect.Struct && f.In != reflect.TypeFor[metav1.TypeMeta]() && !ofWatch &&
-			w.minor >= parametersFrom[f.Name] {
-			parameters = append(parameters, w.parameter("query", f.Name, w.use(t)["type"].(string), f.Description))
+		if t.Kind() != reflect.Struct && f.DeclaredIn != reflect.TypeFor[metav1.TypeMeta]() && !ofWatch &&
+			w.minor >= parameterMinMinor[f.Name] {
+			parameters = append(parameters, w.parameter("query", f.Name, w.schemaFor(t)["type"].(string), f.Description))
 		}
 	}
 	return parameters
 }
 
 // mediaTypes returns the media types that an operation consumes and produces.
-func (w *writer) media(e *endpoint, o *operation) (takes, gives []string) {
-	takes, gives = []string{"*/*"}, []string{"application/json", "application/yaml"}
+func (w *writer) mediaTypes(e *endpoint, o *operation) (consumes, produces []string) {
+	consumes, produces = []string{"*/*"}, []string{"application/json", "application/yaml"}
 	switch {
-	case o.answer == "":
-		gives = takes
-	case e.of != nil && !e.untyped && !strings.Contains(e.gv.Version, "beta"):
-		gives = append(gives, "application/vnd.kubernetes.protobuf")
+	case o.response == "":
+		produces = consumes
+	case e.resource != nil && !e.untyped && !strings.Contains(e.gv.Version, "beta"):
+		produces = append(produces, "application/vnd.kubernetes.protobuf")
 	}
 	if o.method == "patch" {
-		takes = []string{string(types.JSONPatchType), string(types.MergePatchType)}
-		if !e.untyped && e.of.Stored.Definition == nil {
-			takes = append(takes, string(types.StrategicMergePatchType))
+		consumes = []string{string(types.JSONPatchType), string(types.MergePatchType)}
+		if !e.untyped && e.resource.Stored.Definition == nil {
+			consumes = append(consumes, string(types.StrategicMergePatchType))
 		}
-		if w.minor >= applyFrom {
-			takes = append(takes, string(types.ApplyYAMLPatchType))
+		if w.minor >= applyMinMinor {
+			consumes = append(consumes, string(types.ApplyYAMLPatchType))
 		}
 	}
-	return takes, gives
+	return consumes, produces
 }
 
 // payload returns the OpenAPI description of a request or response body.
@@ -304,22 +304,22 @@ func (w *writer) payload(name string, media []string) object {
 }
 
 func (w *writer) operation(e *endpoint, o *operation) object {
-	takes, gives := w.media(e, o)
+	consumes, produces := w.mediaTypes(e, o)
 	responses := object{"401": object{"description": "Unauthorized"}}
-	for _, status := range append([]string{"200"}, o.alsoStatuses...) {
-		answer := w.payload(o.answer, gives)
+	for _, status := range append([]string{"200"}, o.extraStatuses...) {
+		answer := w.payload(o.response, produces)
 		answer["description"] = map[string]string{"200": "OK", "201": "Created", "202": "Accepted"}[status]
 		responses[status] = answer
 	}
-	group := title(cmp.Or(strings.TrimSuffix(e.gv.Group, ".k8s.io"), "core"))
-	op := object{"operationId": fmt.Sprintf(o.id, group+title(e.gv.Version)), "description": o.description,
+	group := camelCase(cmp.Or(strings.TrimSuffix(e.gv.Group, ".k8s.io"), "core"))
+	op := object{"operationId": fmt.Sprintf(o.id, group+camelCase(e.gv.Version)), "description": o.description,
 		"tags": []string{strings.ToLower(group[:1]) + group[1:] + "_" + e.gv.Version}, "responses": responses}
 	if o.action != "" {
 		op["x-kubernetes-action"], op[gvkExtension] = o.action, metav1.GroupVersionKind(e.kind)
 	}
-	parameters := w.query(o)
+	parameters := w.queryParameters(o)
 	if o.body != "" {
-		body := w.payload(o.body, takes)
+		body := w.payload(o.body, consumes)
 		if o.method != "delete" {
 			body["required"] = true
 		}
@@ -334,8 +334,8 @@ func (w *writer) operation(e *endpoint, o *operation) object {
 		op["parameters"] = parameters
 	}
 	if w.v2 {
-		op["consumes"] = takes
-		op["produces"] = gives
+		op["consumes"] = consumes
+		op["produces"] = produces
 		op["schemes"] = []string{"https"}
 	}
 	return op

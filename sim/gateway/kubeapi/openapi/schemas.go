@@ -24,7 +24,7 @@ const gvkExtension = "x-kubernetes-group-version-kind"
 
 // opaqueTypeDescriptions covers the types that are encoded as a single JSON value or whose fields are unknown. Their
 // upstream documentation is not available at run time, so the descriptions are ksim's own.
-var opaque = map[string]string{
+var opaqueTypeDescriptions = map[string]string{
 	"Time":         "Time is a point in time in RFC 3339 form, to the second.",
 	"MicroTime":    "MicroTime is a point in time in RFC 3339 form, to the microsecond.",
 	"Duration":     "Duration is a length of time, such as 1m30s.",
@@ -36,25 +36,25 @@ var opaque = map[string]string{
 
 // upstreamCRDTypeNames maps types in package crd to their upstream names. Unlisted types get the prefix
 // CustomResourceDefinition.
-var definitionNames = map[string]string{"Definition": "CustomResourceDefinition", "Schema": "JSONSchemaProps",
+var upstreamCRDTypeNames = map[string]string{"Definition": "CustomResourceDefinition", "Schema": "JSONSchemaProps",
 	"Validation": "CustomResourceValidation", "Subresources": "CustomResourceSubresources",
 	"Column": "CustomResourceColumnDefinition", "SelectableField": "SelectableField"}
 
-func ofDefinition(t reflect.Type) bool {
+func isCRDType(t reflect.Type) bool {
 	return t.PkgPath() == reflect.TypeFor[crd.Definition]().PkgPath()
 }
 
 // schemaName returns the name of a type's schema, such as io.k8s.api.apps.v1.Deployment.
-func nameOf(t reflect.Type) string {
-	if ofDefinition(t) {
+func schemaName(t reflect.Type) string {
+	if isCRDType(t) {
 		return "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1." +
-			cmp.Or(definitionNames[t.Name()], "CustomResourceDefinition"+t.Name())
+			cmp.Or(upstreamCRDTypeNames[t.Name()], "CustomResourceDefinition"+t.Name())
 	}
 	domain, path, _ := strings.Cut(t.PkgPath(), "/")
-	return reversed(domain) + "." + strings.ReplaceAll(path, "/", ".") + "." + t.Name()
+	return reverseDomain(domain) + "." + strings.ReplaceAll(path, "/", ".") + "." + t.Name()
 }
 
-func reversed(domain string) string {
+func reverseDomain(domain string) string {
 	parts := strings.Split(domain, ".")
 	slices.Reverse(parts)
 	return strings.Join(parts, ".")
@@ -69,8 +69,8 @@ func (w *writer) ref(name string) object {
 
 // withDescription adds a description to a schema. OpenAPI v3 allows no siblings of $ref, so a reference is wrapped in
 // allOf.
-func (w *writer) described(s object, description string) object {
-	set(s, "description", description)
+func (w *writer) withDescription(s object, description string) object {
+	setIfNotEmpty(s, "description", description)
 	if ref, is := s["$ref"]; is && !w.v2 && len(s) > 1 {
 		delete(s, "$ref")
 		s["allOf"] = []any{object{"$ref": ref}}
@@ -80,46 +80,46 @@ func (w *writer) described(s object, description string) object {
 
 // define adds the schemas of a struct type and of all types it refers to, and returns the schema's name.
 func (w *writer) define(t reflect.Type) string {
-	name := nameOf(t)
+	name := schemaName(t)
 	if w.schemas[name] != nil {
 		return name
 	}
 	s := object{"type": "object"}
 	w.schemas[name] = s
-	description, isOpaque := opaque[t.Name()]
-	set(s, "description", cmp.Or(description, explain.Description(t)))
+	description, isOpaque := opaqueTypeDescriptions[t.Name()]
+	setIfNotEmpty(s, "description", cmp.Or(description, explain.Description(t)))
 	if isOpaque {
-		w.scalar(s, t)
+		w.setScalarType(s, t)
 		return name
 	}
 	properties := object{}
 	var required []string
 	for _, f := range w.types.Fields(t, w.minor) {
-		if !fields.Known(f.In, f.Name, w.minor) {
+		if !fields.Known(f.DeclaredIn, f.Name, w.minor) {
 			continue
 		}
 		properties[f.Name] = w.property(&f)
-		if f.Required && !ofDefinition(t) {
+		if f.Required && !isCRDType(t) {
 			required = append(required, f.Name)
 		}
 	}
 	if len(properties) > 0 {
 		s["properties"] = properties
 	}
-	set(s, "required", required)
-	set(s, "x-kubernetes-map-type", w.markers.OfType(t).MapType)
+	setIfNotEmpty(s, "required", required)
+	setIfNotEmpty(s, "x-kubernetes-map-type", w.markers.OfType(t).MapType)
 	return name
 }
 
 // setScalarType fills in the schema of a type that declares its own OpenAPI type and format.
-func (w *writer) scalar(s object, t reflect.Type) {
+func (w *writer) setScalarType(s object, t reflect.Type) {
 	zero := reflect.Zero(t).Interface()
 	if says, ok := zero.(interface {
 		OpenAPISchemaType() []string
 		OpenAPISchemaFormat() string
 	}); ok {
 		s["type"] = says.OpenAPISchemaType()[0]
-		set(s, "format", says.OpenAPISchemaFormat())
+		setIfNotEmpty(s, "format", says.OpenAPISchemaFormat())
 	}
 	if says, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.v2 {
 		var either []any
@@ -132,31 +132,31 @@ func (w *writer) scalar(s object, t reflect.Type) {
 }
 
 func (w *writer) property(f *explain.Field) object {
-	s, m := w.use(f.Type), w.markers.OfField(f.In, f.Name)
-	set(s, "enum", f.Values)
-	set(s, "x-kubernetes-list-type", m.ListType)
-	set(s, "x-kubernetes-list-map-keys", m.ListMapKeys)
-	set(s, "x-kubernetes-map-type", m.MapType)
-	set(s, "x-kubernetes-patch-strategy", f.Tag.Get("patchStrategy"))
-	set(s, "x-kubernetes-patch-merge-key", f.Tag.Get("patchMergeKey"))
+	s, m := w.schemaFor(f.Type), w.markers.OfField(f.DeclaredIn, f.Name)
+	setIfNotEmpty(s, "enum", f.Values)
+	setIfNotEmpty(s, "x-kubernetes-list-type", m.ListType)
+	setIfNotEmpty(s, "x-kubernetes-list-map-keys", m.ListMapKeys)
+	setIfNotEmpty(s, "x-kubernetes-map-type", m.MapType)
+	setIfNotEmpty(s, "x-kubernetes-patch-strategy", f.Tag.Get("patchStrategy"))
+	setIfNotEmpty(s, "x-kubernetes-patch-merge-key", f.Tag.Get("patchMergeKey"))
 	switch {
-	case w.v2 || ofDefinition(f.In):
+	case w.v2 || isCRDType(f.DeclaredIn):
 	case m.Default != "":
 		s["default"] = json.RawMessage(m.Default)
 	case isStruct(f.Type):
 		s["default"] = object{}
 	}
-	return w.described(s, f.Description)
+	return w.withDescription(s, f.Description)
 }
 
 // isStruct reports whether a type is encoded as a JSON object that is never null.
 func isStruct(t reflect.Type) bool {
-	_, isOpaque := opaque[t.Name()]
+	_, isOpaque := opaqueTypeDescriptions[t.Name()]
 	return t.Kind() == reflect.Struct && !isOpaque
 }
 
 // schemaFor returns the schema for a value of type t.
-func (w *writer) use(t reflect.Type) object {
+func (w *writer) schemaFor(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
 		return object{}
@@ -169,11 +169,11 @@ func (w *writer) use(t reflect.Type) object {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return w.use(t.Elem())
+		return w.schemaFor(t.Elem())
 	case reflect.Slice:
-		return object{"type": "array", "items": w.element(t.Elem())}
+		return object{"type": "array", "items": w.elementSchema(t.Elem())}
 	case reflect.Map:
-		return object{"type": "object", "additionalProperties": w.element(t.Elem())}
+		return object{"type": "object", "additionalProperties": w.elementSchema(t.Elem())}
 	case reflect.Struct:
 		return w.ref(w.define(t))
 	case reflect.Bool:
@@ -187,8 +187,8 @@ func (w *writer) use(t reflect.Type) object {
 }
 
 // elementSchema returns the schema for list elements or map values of type t.
-func (w *writer) element(t reflect.Type) object {
-	s := w.use(t)
+func (w *writer) elementSchema(t reflect.Type) object {
+	s := w.schemaFor(t)
 	switch {
 	case w.v2:
 	case isStruct(t):
@@ -198,7 +198,7 @@ func (w *writer) element(t reflect.Type) object {
 	case s["type"] == "integer" && t.Kind() != reflect.Pointer:
 		s["default"] = 0
 	}
-	return w.described(s, "")
+	return w.withDescription(s, "")
 }
 
 // addKind adds gvk to a schema's x-kubernetes-group-version-kind list. Versions with identical fields share a schema.
@@ -217,7 +217,7 @@ func (w *writer) withMeta(s object, like reflect.Type) object {
 	}
 	for _, f := range w.types.Fields(like, w.minor) {
 		if f.Name != "items" {
-			properties[f.Name] = w.described(w.use(f.Type), f.Description)
+			properties[f.Name] = w.withDescription(w.schemaFor(f.Type), f.Description)
 		}
 	}
 	s["properties"] = properties

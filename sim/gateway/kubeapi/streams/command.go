@@ -22,29 +22,29 @@ const (
 	stdin = iota
 	stdout
 	stderr
-	outcome
-	resize
+	errorChannel
+	resizeChannel
 	closeSignal = 255 // in protocol v5, the next byte is the number of the channel being closed
 )
 
 // channelNames holds the values of the SPDY streamType header. The first three are also query option names.
-var channelNames = [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", outcome: "error", resize: "resize"}
+var channelNames = [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", errorChannel: "error", resizeChannel: "resize"}
 
 // commandChannels carries the input and output of an exec or attach session.
-type channels interface {
+type commandChannels interface {
 	// input waits for the client's next message. It returns nil if the message is not for standard input.
-	input() (*kubelet.Input, error)
+	input() (*kubelet.StreamInput, error)
 	write(channel byte, data []byte)
 	close()
 }
 
 // serveCommand serves exec and attach.
-func (s *Stream) command(subresource string) error {
+func (s *Stream) serveCommand(subresource string) error {
 	h, err := s.negotiate([]string{channelsV5, channelsV4}, []string{channelsV5, channelsV4})
 	if err != nil {
 		return err
 	}
-	options := s.switches("stdin", "stdout", "stderr", "tty")
+	options := s.enabledOptions("stdin", "stdout", "stderr", "tty")
 	if options.Has("tty") {
 		options.Del("stderr")
 	}
@@ -58,32 +58,32 @@ func (s *Stream) command(subresource string) error {
 		return err
 	}
 	conn := s.upgrade(h)
-	var to channels
+	var to commandChannels
 	if h.webSocket {
 		to = openWebSocket(conn, options)
 	} else if to, err = openSPDY(conn, options); err != nil {
 		return err
 	}
-	return s.converse(conn, to, options)
+	return s.relay(conn, to, options)
 }
 
 // relay copies input and output until the command exits. The client counts as waiting for a response, except while the
 // command is waiting for input.
-func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
+func (s *Stream) relay(conn *socket, to commandChannels, options url.Values) error {
 	inputs := 0
-	s.Call.Waits = gateway.ForAnswer
-	s.keepReading(conn, func() error {
+	s.Call.Waiting = gateway.WaitForResponse
+	s.startReader(conn, func() error {
 		input, err := to.input()
 		if input != nil && options.Has("stdin") {
 			inputs++
-			s.Call.Waits = gateway.ForAnswer
+			s.Call.Waiting = gateway.WaitForResponse
 			s.kubelet.Send(*input)
 		}
 		return err
 	})
 	for {
 		switch message := s.receive().(type) {
-		case kubelet.Output:
+		case kubelet.StreamOutput:
 			channel := byte(stdout)
 			if message.Stderr {
 				channel = stderr
@@ -91,23 +91,23 @@ func (s *Stream) converse(conn *socket, to channels, options url.Values) error {
 			if options.Has(channelNames[channel]) {
 				to.write(channel, message.Data)
 			}
-		case kubelet.Idle:
+		case kubelet.StreamIdle:
 			if message.Inputs == inputs {
-				s.Call.Waits = gateway.ForNothing
+				s.Call.Waiting = gateway.NotWaiting
 			}
-		case kubelet.Exit:
+		case kubelet.StreamExit:
 			text, _ := json.Marshal(statusOf(message)) // cannot fail: a Status contains only plain values
-			to.write(outcome, text)
+			to.write(errorChannel, text)
 			to.close()
 			return nil
-		case end:
+		case endOfStream:
 			return message.err
 		}
 	}
 }
 
 // statusOf converts a command's exit to the Status that is sent to the client.
-func statusOf(exit kubelet.Exit) metav1.Status {
+func statusOf(exit kubelet.StreamExit) metav1.Status {
 	switch {
 	case exit.Error != "":
 		return metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonInternalError, Code: 500,
@@ -125,21 +125,21 @@ type webSocketChannels struct{ webSocket }
 
 // openWebSocket signals that the connection is ready by sending an empty message on the first channel that the client
 // reads.
-func openWebSocket(conn *socket, options url.Values) channels {
+func openWebSocket(conn *socket, options url.Values) commandChannels {
 	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdout)
-	for first < outcome && !options.Has(channelNames[first]) {
+	for first < errorChannel && !options.Has(channelNames[first]) {
 		first++
 	}
 	w.write(first, nil)
 	return w
 }
 
-func (w *webSocketChannels) input() (*kubelet.Input, error) {
-	switch message, err := w.message(); {
+func (w *webSocketChannels) input() (*kubelet.StreamInput, error) {
+	switch message, err := w.readMessage(); {
 	case len(message) > 1 && message[0] == stdin:
-		return &kubelet.Input{Data: message[1:]}, nil
+		return &kubelet.StreamInput{Data: message[1:]}, nil
 	case slices.Equal(message, []byte{closeSignal, stdin}):
-		return &kubelet.Input{End: true}, nil
+		return &kubelet.StreamInput{End: true}, nil
 	default:
 		return nil, err
 	}
@@ -151,41 +151,41 @@ func (w *webSocketChannels) write(channel byte, data []byte) {
 
 // spdyChannels uses one SPDY stream per channel.
 type spdyChannels struct {
-	mux     *multiplexer
-	streams [len(channelNames)]spdy.StreamId
-	early   []arrival // frames received while the client was still opening its streams
+	mux      *multiplexer
+	streams  [len(channelNames)]spdy.StreamId
+	buffered []streamEvent // frames received while the client was still opening its streams
 }
 
 // openSPDY waits until the client has opened a stream for each channel.
-func openSPDY(conn *socket, options url.Values) (channels, error) {
+func openSPDY(conn *socket, options url.Values) (commandChannels, error) {
 	c := &spdyChannels{mux: newMultiplexer(conn)}
-	for channel, option := range [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", resize: "tty"} {
-		for (channel == outcome || options.Has(option)) && c.streams[channel] == 0 {
+	for channel, option := range [...]string{stdin: "stdin", stdout: "stdout", stderr: "stderr", resizeChannel: "tty"} {
+		for (channel == errorChannel || options.Has(option)) && c.streams[channel] == 0 {
 			a, err := c.mux.next()
 			if err != nil {
 				return nil, err
 			}
-			if opened := slices.Index(channelNames[:], a.opens.Get("Streamtype")); opened >= 0 {
+			if opened := slices.Index(channelNames[:], a.header.Get("Streamtype")); opened >= 0 {
 				c.streams[opened] = a.stream
 			} else {
-				c.early = append(c.early, a)
+				c.buffered = append(c.buffered, a)
 			}
 		}
 	}
 	return c, nil
 }
 
-func (c *spdyChannels) input() (_ *kubelet.Input, err error) {
-	var a arrival
-	if len(c.early) > 0 {
-		a, c.early = c.early[0], c.early[1:]
+func (c *spdyChannels) input() (_ *kubelet.StreamInput, err error) {
+	var a streamEvent
+	if len(c.buffered) > 0 {
+		a, c.buffered = c.buffered[0], c.buffered[1:]
 	} else if a, err = c.mux.next(); err != nil {
 		return nil, err
 	}
 	if a.stream != c.streams[stdin] {
 		return nil, nil
 	}
-	return &kubelet.Input{Data: a.data, End: a.ends}, nil
+	return &kubelet.StreamInput{Data: a.data, End: a.closed}, nil
 }
 
 func (c *spdyChannels) write(channel byte, data []byte) { c.mux.write(c.streams[channel], data) }

@@ -29,30 +29,30 @@ import (
 // forwarder serves the connections that a client forwards to a pod.
 type forwarder struct {
 	*Stream
-	mux         *multiplexer // nil if the client uses WebSocket channels instead of SPDY
-	channels    *webSocket
-	sandbox     string
-	complaints  map[string]spdy.StreamId // error streams whose data stream has not been opened yet, by request ID
-	connections map[spdy.StreamId]*forwarded
-	owed        int // number of outstanding requests to the kubelet
+	mux              *multiplexer // nil if the client uses WebSocket channels instead of SPDY
+	channels         *webSocket
+	sandbox          string
+	errorStreams     map[string]spdy.StreamId // error streams whose data stream has not been opened yet, by request ID
+	connections      map[spdy.StreamId]*forwardedConn
+	pendingResponses int // number of outstanding requests to the kubelet
 }
 
 // forwardedConn is one forwarded TCP connection.
-type forwarded struct {
-	data, complaints spdy.StreamId
-	port             int
-	received         program.Pipe
-	answer           *sim.Future[*containerd.Page] // the response to the most recent request
+type forwardedConn struct {
+	dataStream, errorStream spdy.StreamId
+	port                    int
+	received                program.Pipe
+	response                *sim.Future[*containerd.Page] // the response to the most recent request
 }
 
-func (s *Stream) portForward() error {
-	h, err := s.negotiate([]string{tunnelled, channelsV4, unnamed}, []string{forwarding})
+func (s *Stream) servePortForward() error {
+	h, err := s.negotiate([]string{tunneledSPDYProtocol, channelsV4, noProtocol}, []string{portForwardProtocol})
 	if err != nil {
 		return err
 	}
 	var ports []uint16
-	if h.webSocket && h.protocol != tunnelled {
-		if ports, err = s.ports(); err != nil {
+	if h.webSocket && h.protocol != tunneledSPDYProtocol {
+		if ports, err = s.parsePorts(); err != nil {
 			return err
 		}
 	}
@@ -61,9 +61,9 @@ func (s *Stream) portForward() error {
 		return err
 	}
 	conn := s.upgrade(h)
-	f := &forwarder{Stream: s, sandbox: opened.Sandbox, complaints: map[string]spdy.StreamId{},
-		connections: map[spdy.StreamId]*forwarded{}}
-	read := f.read
+	f := &forwarder{Stream: s, sandbox: opened.Sandbox, errorStreams: map[string]spdy.StreamId{},
+		connections: map[spdy.StreamId]*forwardedConn{}}
+	read := f.readFrame
 	switch {
 	case ports != nil:
 		f.channels, read = &webSocket{conn: conn}, f.readChannel
@@ -73,16 +73,16 @@ func (s *Stream) portForward() error {
 	default:
 		f.mux = newMultiplexer(conn)
 	}
-	s.keepReading(conn, read)
+	s.startReader(conn, read)
 	for {
 		switch message := s.receive().(type) {
-		case kubelet.Forwarded:
-			f.owed--
-			if f.owed == 0 {
-				s.Call.Waits = gateway.ForNothing
+		case kubelet.ForwardResponse:
+			f.pendingResponses--
+			if f.pendingResponses == 0 {
+				s.Call.Waiting = gateway.NotWaiting
 			}
-			f.connections[spdy.StreamId(message.Connection)].answer.Resolve(message.Page, message.Err)
-		case end:
+			f.connections[spdy.StreamId(message.Connection)].response.Resolve(message.Page, message.Err)
+		case endOfStream:
 			return message.err
 		}
 	}
@@ -90,37 +90,37 @@ func (s *Stream) portForward() error {
 
 // readFrame handles the client's next SPDY frame. The client opens an error stream and a data stream for each
 // connection.
-func (f *forwarder) read() error {
+func (f *forwarder) readFrame() error {
 	a, err := f.mux.next()
 	if err != nil {
 		return err
 	}
-	switch id, c := a.opens.Get("Requestid"), f.connections[a.stream]; {
-	case a.opens.Get("Streamtype") == "error":
-		f.complaints[id] = a.stream
-	case a.opens != nil && c == nil:
-		port, _ := strconv.Atoi(a.opens.Get("Port")) // an invalid port becomes 0, where nothing listens
-		f.connect(&forwarded{data: a.stream, complaints: f.complaints[id], port: port})
-		delete(f.complaints, id)
+	switch id, c := a.header.Get("Requestid"), f.connections[a.stream]; {
+	case a.header.Get("Streamtype") == "error":
+		f.errorStreams[id] = a.stream
+	case a.header != nil && c == nil:
+		port, _ := strconv.Atoi(a.header.Get("Port")) // an invalid port becomes 0, where nothing listens
+		f.connect(&forwardedConn{dataStream: a.stream, errorStream: f.errorStreams[id], port: port})
+		delete(f.errorStreams, id)
 	case c != nil:
 		_, _ = c.received.Write(a.data)
-		if a.ends { // the client has closed its side of the stream
-			c.received.End()
+		if a.closed { // the client has closed its side of the stream
+			c.received.CloseWrite()
 		}
 	}
 	return nil
 }
 
 // parsePorts parses the ports that a client using WebSocket channels lists in its URL.
-func (s *Stream) ports() (ports []uint16, err error) {
+func (s *Stream) parsePorts() (ports []uint16, err error) {
 	if !s.Query.Has("ports") {
 		return nil, apierrors.NewBadRequest(`query parameter "port" is required`) // the kubelet calls the parameter "port"
 	}
 	for text := range strings.SplitSeq(strings.Join(s.Query["ports"], ","), ",") {
-		const most = 128 // each port needs two channels, and a channel number is one byte
+		const maxPorts = 128 // each port needs two channels, and a channel number is one byte
 		port, err := strconv.ParseUint(text, 10, 16)
-		if err != nil || port == 0 || len(ports) == most {
-			return nil, apierrors.NewBadRequest(fmt.Sprintf("ports: %q, want up to %d numbers from 1 to 65535", text, most))
+		if err != nil || port == 0 || len(ports) == maxPorts {
+			return nil, apierrors.NewBadRequest(fmt.Sprintf("ports: %q, want up to %d numbers from 1 to 65535", text, maxPorts))
 		}
 		ports = append(ports, uint16(port))
 	}
@@ -131,16 +131,16 @@ func (s *Stream) ports() (ports []uint16, err error) {
 // port number.
 func (f *forwarder) openChannels(ports []uint16) {
 	for i, port := range ports {
-		c := &forwarded{data: spdy.StreamId(2 * i), complaints: spdy.StreamId(2*i + 1), port: int(port)}
-		f.write(c.data, binary.LittleEndian.AppendUint16(nil, port))
-		f.write(c.complaints, binary.LittleEndian.AppendUint16(nil, port))
+		c := &forwardedConn{dataStream: spdy.StreamId(2 * i), errorStream: spdy.StreamId(2*i + 1), port: int(port)}
+		f.write(c.dataStream, binary.LittleEndian.AppendUint16(nil, port))
+		f.write(c.errorStream, binary.LittleEndian.AppendUint16(nil, port))
 		f.connect(c)
 	}
 }
 
 // readChannel handles the client's next WebSocket message, whose first byte is the channel number.
 func (f *forwarder) readChannel() error {
-	message, err := f.channels.message()
+	message, err := f.channels.readMessage()
 	if len(message) > 0 && f.connections[spdy.StreamId(message[0])] != nil {
 		_, _ = f.connections[spdy.StreamId(message[0])].received.Write(message[1:]) // cannot fail: the pipe has a reader
 	}
@@ -155,23 +155,23 @@ func (f *forwarder) write(stream spdy.StreamId, data []byte) {
 	}
 }
 
-func (f *forwarder) connect(c *forwarded) {
-	f.connections[c.data] = c
+func (f *forwarder) connect(c *forwardedConn) {
+	f.connections[c.dataStream] = c
 	f.Proc.Scope().Go("forward", func(p *sim.Proc) { f.forward(p, c) })
 }
 
 // forward serves a connection until either side closes it.
-func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
-	_, err := f.ask(p, c, "")
+func (f *forwarder) forward(p *sim.Proc, c *forwardedConn) {
+	_, err := f.requestPage(p, c, "")
 	for requests, more := bufio.NewReader(c.received.Reader(p)), true; more && err == nil; {
-		more, err = f.answer(p, c, requests)
+		more, err = f.serveRequest(p, c, requests)
 	}
 	if err != nil {
-		f.write(c.complaints, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
+		f.write(c.errorStream, fmt.Appendf(nil, "error forwarding port %d to pod %s, uid : %v", c.port, f.sandbox, err))
 	}
-	delete(f.connections, c.data)
+	delete(f.connections, c.dataStream)
 	if f.mux != nil {
-		f.mux.finish(c.data, c.complaints)
+		f.mux.finish(c.dataStream, c.errorStream)
 	} else if len(f.connections) == 0 { // WebSocket channels cannot be closed individually
 		f.channels.close()
 		f.finish(nil)
@@ -179,17 +179,17 @@ func (f *forwarder) forward(p *sim.Proc, c *forwarded) {
 }
 
 // requestPage requests a page through the kubelet. With an empty path, the kubelet only opens the connection.
-func (f *forwarder) ask(p *sim.Proc, c *forwarded, path string) (*containerd.Page, error) {
-	f.owed++
-	f.Call.Waits, c.answer = gateway.ForAnswer, sim.NewFuture[*containerd.Page]()
-	f.kubelet.Send(kubelet.Forward{Connection: int(c.data), Port: c.port, Path: path})
-	return c.answer.Await(p, sim.Forever)
+func (f *forwarder) requestPage(p *sim.Proc, c *forwardedConn, path string) (*containerd.Page, error) {
+	f.pendingResponses++
+	f.Call.Waiting, c.response = gateway.WaitForResponse, sim.NewFuture[*containerd.Page]()
+	f.kubelet.Send(kubelet.ForwardRequest{Connection: int(c.dataStream), Port: c.port, Path: path})
+	return c.response.Await(p, sim.Forever)
 }
 
 var errNotHTTP = errors.New("ksim forwards only plain HTTP: TLS and other protocols are not modelled")
 
 // serveRequest serves the next HTTP request on a connection and reports whether more may follow.
-func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (more bool, err error) {
+func (f *forwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bufio.Reader) (more bool, err error) {
 	if first, err := requests.Peek(1); err != nil {
 		return false, nil
 	} else if first[0] < 'A' || first[0] > 'Z' {
@@ -202,12 +202,12 @@ func (f *forwarder) answer(p *sim.Proc, c *forwarded, requests *bufio.Reader) (m
 	page := &containerd.Page{Status: http.StatusNotImplemented, Type: "text/plain",
 		Body: "ksim's servers answer only GET and HEAD: " + request.Method + " is not modelled\n"}
 	if request.Method == http.MethodGet || request.Method == http.MethodHead {
-		if page, err = f.ask(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
+		if page, err = f.requestPage(p, c, request.URL.RequestURI()); err != nil || page.Status == 0 {
 			return false, err
 		}
 	}
 	request.Close = request.Close || request.ContentLength != 0 // the request body is never read, so the connection cannot be reused
-	f.write(c.data, encodePage(page, request))
+	f.write(c.dataStream, encodePage(page, request))
 	return !request.Close, nil
 }
 

@@ -14,7 +14,7 @@ import (
 // Models the SPDY/3.1 server that Kubernetes uses (github.com/moby/spdystream, v0.5), which has no flow control.
 
 // maxFrameSize is the maximum number of data bytes in a frame. It is the size of io.Copy's buffer.
-const largestFrame = 32 << 10
+const maxFrameSize = 32 << 10
 
 // multiplexer carries multiple SPDY streams over one connection.
 type multiplexer struct {
@@ -23,11 +23,11 @@ type multiplexer struct {
 }
 
 // streamEvent is a client action on a SPDY stream: opening it, sending data or closing it.
-type arrival struct {
+type streamEvent struct {
 	stream spdy.StreamId
-	opens  gateway.Header // the header of a newly opened stream; nil for an existing stream
+	header gateway.Header // the header of a newly opened stream; nil for an existing stream
 	data   []byte
-	ends   bool // the client has finished sending on this stream
+	closed bool // the client has finished sending on this stream
 }
 
 func newMultiplexer(conn io.ReadWriter) *multiplexer {
@@ -38,24 +38,24 @@ func newMultiplexer(conn io.ReadWriter) *multiplexer {
 }
 
 // next waits for the client's next stream event. It accepts new streams and replies to pings.
-func (m *multiplexer) next() (arrival, error) {
+func (m *multiplexer) next() (streamEvent, error) {
 	for {
 		frame, err := m.framer.ReadFrame()
 		if err != nil {
-			return arrival{}, err
+			return streamEvent{}, err
 		}
 		switch f := frame.(type) {
 		case *spdy.SynStreamFrame:
 			m.send(&spdy.SynReplyFrame{StreamId: f.StreamId})
-			return arrival{stream: f.StreamId, opens: gateway.Header(f.Headers)}, nil
+			return streamEvent{stream: f.StreamId, header: gateway.Header(f.Headers)}, nil
 		case *spdy.DataFrame:
-			return arrival{stream: f.StreamId, data: f.Data, ends: f.Flags&spdy.DataFlagFin != 0}, nil
+			return streamEvent{stream: f.StreamId, data: f.Data, closed: f.Flags&spdy.DataFlagFin != 0}, nil
 		case *spdy.RstStreamFrame:
-			return arrival{stream: f.StreamId, ends: true}, nil
+			return streamEvent{stream: f.StreamId, closed: true}, nil
 		case *spdy.PingFrame:
 			m.send(f)
 		case *spdy.GoAwayFrame:
-			return arrival{}, io.EOF
+			return streamEvent{}, io.EOF
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (m *multiplexer) send(frame spdy.Frame) {
 
 // write sends data on a stream. Data for stream 0, which stands for an unopened stream, is dropped.
 func (m *multiplexer) write(stream spdy.StreamId, data []byte) {
-	for piece := range slices.Chunk(data, largestFrame) {
+	for piece := range slices.Chunk(data, maxFrameSize) {
 		if stream != 0 {
 			m.send(&spdy.DataFrame{StreamId: stream, Data: piece})
 		}

@@ -36,7 +36,7 @@ type Stream struct {
 	Pod   string
 	Query url.Values
 	// WriteHeader sends the response header.
-	Begin func(status int, header gateway.Header)
+	WriteHeader func(status int, header gateway.Header)
 	// Open sends the request to the API server. path has the format of api.Request.Path.
 	Open func(path string, on func(message any), ended func(error)) *hardware.Exchange
 
@@ -45,7 +45,7 @@ type Stream struct {
 }
 
 // endOfStream is the final message of a stream.
-type end struct{ err error }
+type endOfStream struct{ err error }
 
 // Serve handles a request for a subresource. An error returned before WriteHeader is called should be sent to the
 // client; after that, the response must be aborted.
@@ -57,25 +57,25 @@ func (s *Stream) Serve(subresource string) error {
 	}()
 	switch subresource {
 	case "log":
-		return s.log()
+		return s.serveLog()
 	case "portforward":
-		return s.portForward()
+		return s.servePortForward()
 	}
-	return s.command(subresource)
+	return s.serveCommand(subresource)
 }
 
 // open requests the stream from the kubelet and returns its first message, or nil if there is nothing to stream.
-func (s *Stream) open(options url.Values) (*kubelet.Opened, error) {
+func (s *Stream) open(options url.Values) (*kubelet.StreamOpened, error) {
 	s.messages = sim.NewQueue[any](s.Proc.Kernel())
 	s.kubelet = s.Open(s.Query.Get("container")+"?"+options.Encode(), s.messages.Put, s.finish)
 	first := s.receive()
-	if opened, ok := first.(kubelet.Opened); ok {
+	if opened, ok := first.(kubelet.StreamOpened); ok {
 		return &opened, nil
 	}
-	return nil, first.(end).err
+	return nil, first.(endOfStream).err
 }
 
-func (s *Stream) finish(err error) { s.messages.Put(end{err}) }
+func (s *Stream) finish(err error) { s.messages.Put(endOfStream{err}) }
 
 func (s *Stream) receive() any {
 	message, _ := s.messages.Get(s.Proc, sim.Forever) // cannot fail: there is no timeout
@@ -84,7 +84,7 @@ func (s *Stream) receive() any {
 
 // enabledOptions returns the named boolean query options that are true, parsed like apimachinery's
 // Convert_Slice_string_To_bool.
-func (s *Stream) switches(names ...string) url.Values {
+func (s *Stream) enabledOptions(names ...string) url.Values {
 	options := url.Values{}
 	for _, name := range names {
 		if value, err := strconv.ParseBool(s.Query.Get(name)); s.Query.Has(name) && (value || err != nil) {
@@ -94,7 +94,7 @@ func (s *Stream) switches(names ...string) url.Values {
 	return options
 }
 
-func (s *Stream) log() error {
+func (s *Stream) serveLog() error {
 	options, err := s.logOptions()
 	if err != nil {
 		return err
@@ -107,12 +107,12 @@ func (s *Stream) log() error {
 	case err != nil:
 		return err
 	case opened == nil: // the pod has not been scheduled yet
-		s.Begin(204, gateway.Header{})
+		s.WriteHeader(204, gateway.Header{})
 		return nil
 	}
 	write := s.Call.Write
 	if feed == nil {
-		s.Begin(200, gateway.Header{"Content-Type": {"text/plain"}})
+		s.WriteHeader(200, gateway.Header{"Content-Type": {"text/plain"}})
 	} else {
 		feed.Begin(s.finish)
 		write = func(data []byte) { feed.Send(data, false) }
@@ -120,11 +120,11 @@ func (s *Stream) log() error {
 	}
 	for {
 		switch message := s.receive().(type) {
-		case kubelet.Output:
+		case kubelet.StreamOutput:
 			write(message.Data)
-		case kubelet.Idle:
-			s.Call.Waits = gateway.ForNothing
-		case end:
+		case kubelet.StreamIdle:
+			s.Call.Waiting = gateway.NotWaiting
+		case endOfStream:
 			if message.err == nil {
 				feed.Close()
 			}
@@ -135,8 +135,8 @@ func (s *Stream) log() error {
 
 // logOptions validates the log options like ValidatePodLogOptions and returns them for the kubelet.
 func (s *Stream) logOptions() (url.Values, error) {
-	options := s.switches("follow", "previous", "timestamps")
-	var wrong field.ErrorList
+	options := s.enabledOptions("follow", "previous", "timestamps")
+	var errs field.ErrorList
 	for _, o := range [...]struct {
 		name, rule string
 		least      int64
@@ -154,7 +154,7 @@ func (s *Stream) logOptions() (url.Values, error) {
 		}
 		options.Set(o.name, fmt.Sprint(n))
 		if n < o.least {
-			wrong = append(wrong, field.Invalid(field.NewPath(o.name), n, o.rule))
+			errs = append(errs, field.Invalid(field.NewPath(o.name), n, o.rule))
 		}
 	}
 	if since := s.Query.Get("sinceTime"); since != "" {
@@ -163,12 +163,12 @@ func (s *Stream) logOptions() (url.Values, error) {
 		}
 		options.Set("sinceTime", since)
 		if options.Has("sinceSeconds") {
-			wrong = append(wrong, field.Forbidden(field.NewPath(""),
+			errs = append(errs, field.Forbidden(field.NewPath(""),
 				"at most one of `sinceTime` or `sinceSeconds` may be specified"))
 		}
 	}
-	if len(wrong) > 0 {
-		return nil, apierrors.NewInvalid(schema.GroupKind{Kind: "PodLogOptions"}, s.Pod, wrong)
+	if len(errs) > 0 {
+		return nil, apierrors.NewInvalid(schema.GroupKind{Kind: "PodLogOptions"}, s.Pod, errs)
 	}
 	return options, nil
 }

@@ -19,13 +19,13 @@ import (
 
 // Subprotocol names used in the upgrade handshake.
 const (
-	channelsV5  = "v5.channel.k8s.io"
-	channelsV4  = "v4.channel.k8s.io"
-	plain       = "binary.k8s.io"
-	unnamed     = "" // the client offers no subprotocol
-	forwarding  = "portforward.k8s.io"
-	tunnelled   = "SPDY/3.1+" + forwarding
-	spdyVersion = "SPDY/3.1"
+	channelsV5           = "v5.channel.k8s.io"
+	channelsV4           = "v4.channel.k8s.io"
+	binaryProtocol       = "binary.k8s.io"
+	noProtocol           = "" // the client offers no subprotocol
+	portForwardProtocol  = "portforward.k8s.io"
+	tunneledSPDYProtocol = "SPDY/3.1+" + portForwardProtocol
+	spdyVersion          = "SPDY/3.1"
 )
 
 // handshake is the negotiated result of an upgrade request.
@@ -36,16 +36,16 @@ type handshake struct {
 }
 
 // negotiate selects the first subprotocol offered by the client that is supported for its upgrade type.
-func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
-	asked, h := s.Call.Header, &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
-	name, supported := "X-Stream-Protocol-Version", ofSPDY
-	switch upgrade := asked.Get("Upgrade"); {
+func (s *Stream) negotiate(webSocketProtocols, spdyProtocols []string) (*handshake, error) {
+	requestHeader, h := s.Call.Header, &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
+	name, supported := "X-Stream-Protocol-Version", spdyProtocols
+	switch upgrade := requestHeader.Get("Upgrade"); {
 	case strings.EqualFold(upgrade, "websocket"):
 		const salt = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" // RFC 6455, section 1.3
-		sum := sha1.Sum([]byte(asked.Get("Sec-Websocket-Key") + salt))
+		sum := sha1.Sum([]byte(requestHeader.Get("Sec-Websocket-Key") + salt))
 		h.webSocket = true
 		name = "Sec-Websocket-Protocol"
-		supported = ofWebSocket
+		supported = webSocketProtocols
 		h.header["Upgrade"] = []string{"websocket"}
 		h.header["Sec-Websocket-Accept"] = []string{base64.StdEncoding.EncodeToString(sum[:])}
 	case strings.EqualFold(upgrade, spdyVersion):
@@ -53,9 +53,9 @@ func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
 	default:
 		return nil, apierrors.NewBadRequest("Upgrade request required")
 	}
-	offered := strings.Fields(strings.ReplaceAll(strings.Join(asked[name], " "), ",", " "))
+	offered := strings.Fields(strings.ReplaceAll(strings.Join(requestHeader[name], " "), ",", " "))
 	at := slices.IndexFunc(offered, func(protocol string) bool { return slices.Contains(supported, protocol) })
-	if len(offered) == 0 && slices.Contains(supported, unnamed) {
+	if len(offered) == 0 && slices.Contains(supported, noProtocol) {
 		return h, nil
 	}
 	if at < 0 {
@@ -69,17 +69,19 @@ func (s *Stream) negotiate(ofWebSocket, ofSPDY []string) (*handshake, error) {
 // upgrade completes the handshake and returns the connection. The client counts as not waiting until it sends
 // something.
 func (s *Stream) upgrade(h *handshake) *socket {
-	s.Begin(101, h.header)
-	s.Call.Waits = gateway.ForNothing
+	s.WriteHeader(101, h.header)
+	s.Call.Waiting = gateway.NotWaiting
 	return &socket{call: s.Call, reader: s.Proc}
 }
 
 // startReader starts a second process that calls read until it fails, and then ends the stream.
-func (s *Stream) keepReading(conn *socket, read func() error) { s.readUntil(conn, read, s.finish) }
+func (s *Stream) startReader(conn *socket, read func() error) {
+	s.startReaderFunc(conn, read, s.finish)
+}
 
 // startReaderFunc is like startReader but calls ended instead of ending the stream. The error is nil if the client
 // closed the connection.
-func (s *Stream) readUntil(conn *socket, read func() error, ended func(error)) {
+func (s *Stream) startReaderFunc(conn *socket, read func() error, ended func(error)) {
 	s.Proc.Scope().Go("read frames", func(p *sim.Proc) {
 		var err error
 		for conn.reader = p; err == nil; {
@@ -105,17 +107,17 @@ func (s *Stream) Feed() (*Feed, error) {
 	if !strings.EqualFold(s.Call.Header.Get("Upgrade"), "websocket") {
 		return nil, nil
 	}
-	h, err := s.negotiate([]string{unnamed, plain}, nil)
+	h, err := s.negotiate([]string{noProtocol, binaryProtocol}, nil)
 	return &Feed{stream: s, handshake: h}, err
 }
 
 // Begin upgrades the connection. Later client messages are discarded, and onClose is called when the client
 // disconnects.
-func (f *Feed) Begin(left func(error)) {
-	waits := f.stream.Call.Waits
+func (f *Feed) Begin(onClose func(error)) {
+	waits := f.stream.Call.Waiting
 	conn := f.stream.upgrade(f.handshake)
-	f.stream.Call.Waits, f.socket = waits, &webSocket{conn: conn}
-	f.stream.readUntil(conn, func() error { _, err := f.socket.message(); return err }, left)
+	f.stream.Call.Waiting, f.socket = waits, &webSocket{conn: conn}
+	f.stream.startReaderFunc(conn, func() error { _, err := f.socket.readMessage(); return err }, onClose)
 }
 
 // Send sends one text or binary WebSocket message.

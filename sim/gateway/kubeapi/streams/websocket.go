@@ -23,7 +23,7 @@ const (
 )
 
 // maxMessageSize is DefaultMaxPayloadBytes from golang.org/x/net/websocket, which API servers use.
-const largestMessage = 32 << 20
+const maxMessageSize = 32 << 20
 
 var errTooLarge = errors.New("websocket: frame payload size exceeds limit")
 
@@ -34,10 +34,10 @@ type webSocket struct {
 }
 
 // readMessage returns the next message, replying to any pings. It returns io.EOF when the client closes the connection.
-func (w *webSocket) message() ([]byte, error) {
+func (w *webSocket) readMessage() ([]byte, error) {
 	var whole []byte
 	for {
-		first, payload, err := w.frame()
+		first, payload, err := w.readFrame()
 		switch op := first & 0x0f; {
 		case err != nil:
 			return nil, err
@@ -46,7 +46,7 @@ func (w *webSocket) message() ([]byte, error) {
 		case op == opPing:
 			w.send(opPong, payload)
 		case op == opPong:
-		case len(whole)+len(payload) > largestMessage:
+		case len(whole)+len(payload) > maxMessageSize:
 			return nil, errTooLarge
 		case first&finalFrame != 0:
 			return append(whole, payload...), nil
@@ -57,7 +57,7 @@ func (w *webSocket) message() ([]byte, error) {
 }
 
 // readFrame reads one frame and returns its first header byte and its payload.
-func (w *webSocket) frame() (first byte, payload []byte, err error) {
+func (w *webSocket) readFrame() (first byte, payload []byte, err error) {
 	take := func(n uint64) []byte {
 		b := make([]byte, n)
 		if err == nil {
@@ -73,7 +73,7 @@ func (w *webSocket) frame() (first byte, payload []byte, err error) {
 	case length64:
 		length = binary.BigEndian.Uint64(take(8))
 	}
-	if length > largestMessage {
+	if length > maxMessageSize {
 		return 0, nil, errTooLarge
 	}
 	if head[1]&maskedFrame != 0 {
@@ -105,7 +105,7 @@ func (w *webSocket) close() { w.send(opClose, binary.BigEndian.AppendUint16(nil,
 // Read implements io.Reader.
 func (w *webSocket) Read(b []byte) (n int, err error) {
 	for len(w.unread) == 0 && err == nil {
-		w.unread, err = w.message()
+		w.unread, err = w.readMessage()
 	}
 	n = copy(b, w.unread)
 	w.unread = w.unread[n:]

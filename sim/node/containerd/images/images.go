@@ -31,7 +31,7 @@ var (
 
 // Contents lists the ports, paths, files and programs that a container provides. It comes from the table for well-known
 // images, and from an annotation for others.
-type Serves struct {
+type Contents struct {
 	TCP, UDP []int
 	Paths    []string // URL paths that the server answers; a trailing * matches any suffix
 	Files    []string
@@ -43,7 +43,7 @@ const Keys = "ports, paths, files, programs"
 
 // Set parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
 // not one of Keys.
-func (s *Serves) Set(key, value string) (known bool, err error) {
+func (s *Contents) Set(key, value string) (known bool, err error) {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
 	switch key {
 	case "ports":
@@ -66,7 +66,7 @@ func (s *Serves) Set(key, value string) (known bool, err error) {
 	return true, nil
 }
 
-func (s *Serves) addPorts(list []string) error {
+func (s *Contents) addPorts(list []string) error {
 	for _, port := range list {
 		digits, protocol, _ := strings.Cut(strings.ToLower(port), "/")
 		n, err := strconv.Atoi(digits)
@@ -83,10 +83,10 @@ func (s *Serves) addPorts(list []string) error {
 }
 
 // ServesPath reports whether a request path matches one of Paths.
-func (s *Serves) Answers(asked string) bool {
+func (s *Contents) ServesPath(requestPath string) bool {
 	return slices.ContainsFunc(s.Paths, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
-		return p == asked || open && strings.HasPrefix(asked, prefix)
+		return p == requestPath || open && strings.HasPrefix(requestPath, prefix)
 	})
 }
 
@@ -101,7 +101,7 @@ func InBinDir(program string) bool {
 
 // ContainsProgram reports whether programs includes program. An entry with a directory does not match a program in a
 // different directory.
-func Lists(programs []string, program string) bool {
+func ContainsProgram(programs []string, program string) bool {
 	return slices.ContainsFunc(programs, func(p string) bool {
 		return p == "*" || p == program || p == path.Base(program) || path.Base(p) == program
 	})
@@ -109,15 +109,15 @@ func Lists(programs []string, program string) bool {
 
 // Entry is one image in the table. Its fields are documented in images.txt.
 type Entry struct {
-	Serves
-	Name                           string
-	From                           *Entry
-	Shell, Userland, UnknownPorts  bool
-	Lacks, Servers, Speaks         []string
-	PortFrom, RootFrom, Config     []string
-	Root                           string
-	Page, Missing, Header, Version string
-	Sick                           time.Duration
+	Contents
+	Name                                      string
+	Base                                      *Entry
+	Shell, Userland, UnknownPorts             bool
+	MissingPrograms, Servers, Protocols       []string
+	PortFrom, RootFrom, Config                []string
+	Root                                      string
+	Page, NotFoundPage, ServerHeader, Version string
+	UnhealthyAfter                            time.Duration
 }
 
 // Image is a parsed image reference together with its table entry.
@@ -152,9 +152,9 @@ func Find(reference string, argv []string) Image {
 
 // Layers returns the image's entry followed by the entries of its base images.
 func (i Image) Layers() (layers []*Entry) {
-	for e := i.Entry; e != nil; e = e.From {
+	for e := i.Entry; e != nil; e = e.Base {
 		layers = append(layers, e)
-		if e == i.Entry && e.From != nil && strings.Contains(i.Tag, "alpine") {
+		if e == i.Entry && e.Base != nil && strings.Contains(i.Tag, "alpine") {
 			return append(layers, table["alpine"], table["busybox"])
 		}
 	}
@@ -162,16 +162,16 @@ func (i Image) Layers() (layers []*Entry) {
 }
 
 // UsesBusyBox reports whether the image's utilities come from BusyBox.
-func (i Image) BusyBox() bool {
+func (i Image) UsesBusyBox() bool {
 	return slices.Contains(i.Layers(), table["busybox"]) || i.Entry == nil && strings.Contains(i.Tag, "alpine")
 }
 
 // HasProgram reports whether a known image contains a program. utility is true if the program is one of the basic shell
 // utilities.
-func (i Image) Has(program string, utility bool) bool {
+func (i Image) HasProgram(program string, utility bool) bool {
 	return slices.ContainsFunc(i.Layers(), func(e *Entry) bool {
-		return Lists(e.Programs, program) || Lists(e.Servers, program) ||
-			utility && e.Userland && InBinDir(program) && !Lists(e.Lacks, program)
+		return ContainsProgram(e.Programs, program) || ContainsProgram(e.Servers, program) ||
+			utility && e.Userland && InBinDir(program) && !ContainsProgram(e.MissingPrograms, program)
 	})
 }
 
@@ -221,8 +221,8 @@ func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 	list := strings.Split(value, ",")
 	switch key {
 	case "from":
-		e.From = all[value]
-		return e.From != nil
+		e.Base = all[value]
+		return e.Base != nil
 	case "shell":
 		e.Shell = true
 	case "unknown-ports":
@@ -230,11 +230,11 @@ func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 	case "userland":
 		e.Userland = true
 	case "lacks":
-		e.Lacks = list
+		e.MissingPrograms = list
 	case "servers":
 		e.Servers = list
 	case "speaks":
-		e.Speaks = list
+		e.Protocols = list
 	case "port":
 		e.PortFrom = list
 	case "dir":
@@ -246,13 +246,13 @@ func (e *Entry) set(all map[string]*Entry, key, value string) bool {
 	case "page":
 		e.Page = value
 	case "missing":
-		e.Missing = value
+		e.NotFoundPage = value
 	case "header":
-		e.Header = strings.ReplaceAll(value, "_", " ")
+		e.ServerHeader = strings.ReplaceAll(value, "_", " ")
 	case "version":
 		e.Version = value
 	case "sick":
-		e.Sick, err = time.ParseDuration(value)
+		e.UnhealthyAfter, err = time.ParseDuration(value)
 	default:
 		known, err := e.Set(key, value)
 		return known && err == nil

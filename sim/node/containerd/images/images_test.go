@@ -21,7 +21,7 @@ func TestImagesAreKnownByTheirRepository(t *testing.T) {
 	assert.Equal(t, []int{9376}, Find("registry.k8s.io/e2e-test-images/agnhost:2.53", []string{"serve-hostname"}).TCP)
 }
 
-func TestProgramsOfImages(t *testing.T) {
+func TestImagesHaveExpectedPrograms(t *testing.T) {
 	for _, row := range []struct {
 		image, program string
 		utility, has   bool
@@ -40,13 +40,13 @@ func TestProgramsOfImages(t *testing.T) {
 		{"nginx:1.29-alpine", "wget", false, true},
 		{"busybox", "curl", false, false},
 	} {
-		assert.Equal(t, row.has, Find(row.image, nil).Has(row.program, row.utility), "%s in %s", row.program, row.image)
+		assert.Equal(t, row.has, Find(row.image, nil).HasProgram(row.program, row.utility), "%s in %s", row.program, row.image)
 	}
 }
 
 func TestEveryPageOfTheTableHasAText(t *testing.T) {
 	for name, e := range table { // any order: each table entry is checked independently
-		for _, page := range []string{e.Page, e.Missing} {
+		for _, page := range []string{e.Page, e.NotFoundPage} {
 			if page != "" && page != "netexec" { // the netexec page is generated in code
 				assert.NotEmpty(t, Text(page), "%s of %s", page, name)
 			}

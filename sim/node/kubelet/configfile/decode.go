@@ -12,12 +12,12 @@ import (
 
 // Decode parses YAML text into file. Unknown fields are not fatal: they are reported in strictErr, which the kubelet
 // logs before it continues.
-func Decode(text []byte, file *v1beta1.KubeletConfiguration) (unknown, err error) {
+func Decode(text []byte, file *v1beta1.KubeletConfiguration) (strictErr, err error) {
 	data, err := yaml.YAMLToJSON(text)
 	if err != nil {
 		return nil, err
 	}
-	wrong, err := kjson.UnmarshalStrict(data, file)
+	strictErrs, err := kjson.UnmarshalStrict(data, file)
 	gvk := file.GroupVersionKind()
 	switch {
 	case err != nil && gvk.Empty():
@@ -31,8 +31,8 @@ func Decode(text []byte, file *v1beta1.KubeletConfiguration) (unknown, err error
 	case err != nil:
 		return nil, err
 	}
-	if len(wrong) > 0 {
-		return runtime.NewStrictDecodingError(wrong), nil
+	if len(strictErrs) > 0 {
+		return runtime.NewStrictDecodingError(strictErrs), nil
 	}
 	return nil, nil
 }

@@ -76,16 +76,16 @@ type Installer struct {
 // Timeout and interval for retrying writes since v1.30 (cmd/kubeadm/app/util/apiclient/idempotency.go). Older releases
 // try only once.
 const (
-	writeWithin = time.Minute
-	writeEvery  = 500 * time.Millisecond
-	writeAgain  = 30 // the first minor release that retries writes
+	writeTimeout       = time.Minute
+	writeRetryInterval = 500 * time.Millisecond
+	writeRetriesSince  = 30 // the first minor release that retries writes
 )
 
 // createOrUpdate creates an object or replaces the existing one (apiclient.CreateOrUpdate).
-func write[T api.Object](i *Installer, object T) error {
+func createOrUpdate[T api.Object](i *Installer, object T) error {
 	deadline := i.Proc.Now()
-	if i.Kubeadm.Minor >= writeAgain {
-		deadline = deadline.Add(writeWithin)
+	if i.Kubeadm.Minor >= writeRetriesSince {
+		deadline = deadline.Add(writeTimeout)
 	}
 	for {
 		verb := "create"
@@ -97,15 +97,15 @@ func write[T api.Object](i *Installer, object T) error {
 		if err == nil {
 			return nil
 		}
-		if i.Proc.Now().Add(writeEvery) > deadline {
+		if i.Proc.Now().Add(writeRetryInterval) > deadline {
 			return fmt.Errorf("unable to %s %T: %w", verb, object, err)
 		}
-		i.Proc.Sleep(writeEvery)
+		i.Proc.Sleep(writeRetryInterval)
 	}
 }
 
 // systemObjectMeta returns the metadata of an object in kube-system. labels alternates between keys and values.
-func meta(name string, labels ...string) metav1.ObjectMeta {
+func systemObjectMeta(name string, labels ...string) metav1.ObjectMeta {
 	m := metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}
 	for n := 0; n+1 < len(labels); n += 2 {
 		metav1.SetMetaDataLabel(&m, labels[n], labels[n+1])
@@ -114,7 +114,7 @@ func meta(name string, labels ...string) metav1.ObjectMeta {
 }
 
 // osNodeSelector returns the operating system node selector of a release's manifests, or nil for releases before from.
-func osLabel(minor, from int) map[string]string {
+func osNodeSelector(minor, from int) map[string]string {
 	switch {
 	case minor >= 18:
 		return map[string]string{"kubernetes.io/os": "linux"}

@@ -13,7 +13,7 @@ import (
 
 // CoreDNS's migration library recognizes the default Corefile of each kubeadm release. The exceptions are v1.14 and,
 // because of their cache options, v1.32 and later: those are migrated as if the user had modified them.
-func TestCorefilesAreThoseOfTheirReleases(t *testing.T) {
+func TestCorefilesMatchKubeadmDefaults(t *testing.T) {
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 		known := minor != 14 && minor < 32
 		assert.Equal(t, known, migration.Default("", Corefile(minor, "cluster.local")), "v1.%d", minor)
@@ -25,7 +25,7 @@ func configOf(minor int) *Config {
 	return &Config{Kubeadm: api.ReleaseOf(minor), Kubernetes: api.ReleaseOf(minor), ServiceSubnet: "10.96.0.0/12"}
 }
 
-func TestImagesAreThoseOfTheirReleases(t *testing.T) {
+func TestImagesMatchRelease(t *testing.T) {
 	for minor, want := range map[int][2]string{ // any order: the test cases are independent
 		11: {"k8s.gcr.io/coredns:1.1.3", "k8s.gcr.io/kube-proxy-amd64:v1.11.0"},
 		13: {"k8s.gcr.io/coredns:1.2.6", "k8s.gcr.io/kube-proxy:v1.13.0"},

@@ -70,12 +70,12 @@ func dnsRole(minor int) *rbacv1.ClusterRole {
 }
 
 // serviceAccountSubjects returns the RBAC subject list for a ServiceAccount in kube-system.
-func account(name string) []rbacv1.Subject {
+func serviceAccountSubjects(name string) []rbacv1.Subject {
 	return []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: name, Namespace: metav1.NamespaceSystem}}
 }
 
-func bindCluster(name, role, to string) *rbacv1.ClusterRoleBinding {
-	return &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: name}, Subjects: account(to),
+func newClusterRoleBinding(name, role, to string) *rbacv1.ClusterRoleBinding {
+	return &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: name}, Subjects: serviceAccountSubjects(to),
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role}}
 }
 
@@ -85,7 +85,7 @@ func dnsService(minor int, address string) *corev1.Service {
 	if minor >= 21 {
 		name = "CoreDNS"
 	}
-	s := &corev1.Service{ObjectMeta: meta(dnsLabel, "k8s-app", dnsLabel, "kubernetes.io/cluster-service", "true",
+	s := &corev1.Service{ObjectMeta: systemObjectMeta(dnsLabel, "k8s-app", dnsLabel, "kubernetes.io/cluster-service", "true",
 		"kubernetes.io/name", name)}
 	s.Annotations = map[string]string{"prometheus.io/scrape": "true"}
 	s.Spec = corev1.ServiceSpec{ClusterIP: address, Selector: map[string]string{"k8s-app": dnsLabel},
@@ -105,12 +105,12 @@ func dnsService(minor int, address string) *corev1.Service {
 func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 	minor := c.Kubeadm.Minor
 	labels, one := map[string]string{"k8s-app": dnsLabel}, intstr.FromInt32(1)
-	d := &appsv1.Deployment{ObjectMeta: meta(coreDNS, "k8s-app", dnsLabel), Spec: appsv1.DeploymentSpec{
+	d := &appsv1.Deployment{ObjectMeta: systemObjectMeta(coreDNS, "k8s-app", dnsLabel), Spec: appsv1.DeploymentSpec{
 		Replicas: replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Strategy: appsv1.DeploymentStrategy{Type: appsv1.RollingUpdateDeploymentStrategyType,
 			RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: &one}},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
-			ServiceAccountName: coreDNS, Tolerations: dnsTolerations(minor), NodeSelector: osLabel(minor, 14),
+			ServiceAccountName: coreDNS, Tolerations: dnsTolerations(minor), NodeSelector: osNodeSelector(minor, 14),
 			DNSPolicy: corev1.DNSDefault, Containers: []corev1.Container{c.dnsContainer()},
 			Volumes: []corev1.Volume{{Name: "config-volume", VolumeSource: corev1.VolumeSource{
 				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: coreDNS},
@@ -122,13 +122,13 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 		d.Spec.Template.Annotations = map[string]string{containerd.AnnotationPrefix + coreDNS: "stops=5s"}
 	}
 	if minor >= 25 {
-		d.Spec.Template.Spec.Affinity = apart("k8s-app", dnsLabel)
+		d.Spec.Template.Spec.Affinity = preferredAntiAffinity("k8s-app", dnsLabel)
 	}
 	return d
 }
 
 // preferredAntiAffinity returns an affinity that prefers to spread pods with the given label across nodes.
-func apart(key, value string) *corev1.Affinity {
+func preferredAntiAffinity(key, value string) *corev1.Affinity {
 	return &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 		PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100,
 			PodAffinityTerm: corev1.PodAffinityTerm{TopologyKey: corev1.LabelHostname, LabelSelector: &metav1.LabelSelector{

@@ -26,10 +26,10 @@ import (
 const dnsReplicas = 2
 
 // corefileMigrationSince is the first minor release that migrates the Corefile. Older ones leave it unchanged.
-const migrates = 16
+const corefileMigrationSince = 16
 
 // DeployedDNSDeployment returns the cluster's DNS Deployment, or nil if there is none.
-func (i *Installer) Deployed() (*appsv1.Deployment, error) {
+func (i *Installer) DeployedDNSDeployment() (*appsv1.Deployment, error) {
 	list, _, err := api.ListObjects[*appsv1.Deployment](i.Proc, i.Client, metav1.NamespaceSystem,
 		api.ListOptions{LabelSelector: labels.SelectorFromSet(labels.Set{"k8s-app": dnsLabel})})
 	switch {
@@ -44,8 +44,8 @@ func (i *Installer) Deployed() (*appsv1.Deployment, error) {
 }
 
 // DeployedDNSVersion returns the image tag of the DNS Deployment, or "" if there is none.
-func (i *Installer) DeployedDNS() (tag string, err error) {
-	d, err := i.Deployed()
+func (i *Installer) DeployedDNSVersion() (tag string, err error) {
+	d, err := i.DeployedDNSDeployment()
 	if d == nil {
 		return "", err
 	}
@@ -54,7 +54,7 @@ func (i *Installer) DeployedDNS() (tag string, err error) {
 }
 
 // coreDNSInfo returns the installed Corefile and CoreDNS version, each "" if absent (GetCoreDNSInfo).
-func (i *Installer) installed() (config, version string, err error) {
+func (i *Installer) coreDNSInfo() (config, version string, err error) {
 	cm, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, coreDNS)
 	switch {
 	case api.IsNotFound(err):
@@ -64,23 +64,23 @@ func (i *Installer) installed() (config, version string, err error) {
 	case cm.Data[corefile] == "":
 		return "", "", errors.New("unable to find the CoreDNS Corefile data")
 	}
-	version, err = i.DeployedDNS()
+	version, err = i.DeployedDNSVersion()
 	return cm.Data[corefile], strings.TrimLeft(version, "v"), err
 }
 
-func (i *Installer) targetDNS() string { return strings.TrimLeft(i.Kubeadm.CoreDNS, "v") }
+func (i *Installer) targetDNSVersion() string { return strings.TrimLeft(i.Kubeadm.CoreDNS, "v") }
 
 // CheckMigration runs the upgrade preflight checks CoreDNSUnsupportedPlugins and CoreDNSMigration on the installed
 // Corefile and returns their errors.
 func (i *Installer) CheckMigration() (unsupported, migrate error) {
-	if i.Kubeadm.Minor < migrates {
+	if i.Kubeadm.Minor < corefileMigrationSince {
 		return nil, nil
 	}
-	config, version, err := i.installed()
+	config, version, err := i.coreDNSInfo()
 	if err != nil || config == "" {
 		return err, err
 	}
-	plugins, unsupported := migration.Unsupported(version, i.targetDNS(), config)
+	plugins, unsupported := migration.Unsupported(version, i.targetDNSVersion(), config)
 	if len(plugins) > 0 {
 		var names []string
 		for _, p := range plugins {
@@ -93,41 +93,43 @@ func (i *Installer) CheckMigration() (unsupported, migrate error) {
 			"version of CoreDNS.\n")
 		unsupported = fmt.Errorf("CoreDNS cannot migrate the following plugins:\n%s", names)
 	}
-	if _, err := migration.Migrate(version, i.targetDNS(), config, false); err != nil {
+	if _, err := migration.Migrate(version, i.targetDNSVersion(), config, false); err != nil {
 		migrate = fmt.Errorf("CoreDNS will not be upgraded: %w", err)
 	}
 	return unsupported, migrate
 }
 
 // EnsureDNS installs CoreDNS or upgrades it to the version of this kubeadm release (EnsureDNSAddon).
-func (i *Installer) DNS() error {
+func (i *Installer) EnsureDNS() error {
 	address, err := i.DNSAddress()
 	if err != nil {
 		return err
 	}
 	replicas := ptr.To[int32](dnsReplicas)
-	now, err := i.Deployed()
+	now, err := i.DeployedDNSDeployment()
 	if err != nil {
 		return err
 	}
 	if now != nil && i.Kubeadm.Minor >= 18 {
 		replicas = now.Spec.Replicas
 	}
-	keep, err := i.dnsConfig()
+	keep, err := i.ensureCorefile()
 	if err != nil {
 		return err
 	}
 	for _, step := range []func() error{
-		func() error { return write(i, dnsRole(i.Kubeadm.Minor)) },
-		func() error { return write(i, bindCluster("system:coredns", "system:coredns", coreDNS)) },
-		func() error { return write(i, &corev1.ServiceAccount{ObjectMeta: meta(coreDNS)}) },
+		func() error { return createOrUpdate(i, dnsRole(i.Kubeadm.Minor)) },
+		func() error {
+			return createOrUpdate(i, newClusterRoleBinding("system:coredns", "system:coredns", coreDNS))
+		},
+		func() error { return createOrUpdate(i, &corev1.ServiceAccount{ObjectMeta: systemObjectMeta(coreDNS)}) },
 		func() error {
 			if keep && now != nil {
 				return nil
 			}
-			return write(i, i.dnsDeployment(replicas))
+			return createOrUpdate(i, i.dnsDeployment(replicas))
 		},
-		func() error { return i.dnsService(address) },
+		func() error { return i.ensureDNSService(address) },
 	} {
 		if err := step(); err != nil {
 			return err
@@ -139,27 +141,27 @@ func (i *Installer) DNS() error {
 
 // ensureCorefile writes the default Corefile, or migrates one that the user has modified. keep is true if the migration
 // failed, in which case CoreDNS must stay at its current version.
-func (i *Installer) dnsConfig() (keep bool, err error) {
-	config, version, err := i.installed()
+func (i *Installer) ensureCorefile() (keep bool, err error) {
+	config, version, err := i.coreDNSInfo()
 	if err != nil {
 		return false, fmt.Errorf("unable to fetch CoreDNS current installed version and ConfigMap.: %w", err)
 	}
-	fresh := &corev1.ConfigMap{ObjectMeta: meta(coreDNS),
+	fresh := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(coreDNS),
 		Data: map[string]string{corefile: Corefile(i.Kubeadm.Minor, i.DNSDomain)}}
-	if config == "" || i.Kubeadm.Minor >= migrates && migration.Default("", config) {
-		return false, write(i, fresh)
+	if config == "" || i.Kubeadm.Minor >= corefileMigrationSince && migration.Default("", config) {
+		return false, createOrUpdate(i, fresh)
 	}
 	if must, err := i.mustMigrate(config, version); err != nil || !must {
 		return false, err
 	}
-	migrated, err := migration.Migrate(version, i.targetDNS(), config, false)
+	migrated, err := migration.Migrate(version, i.targetDNSVersion(), config, false)
 	if err != nil {
 		i.Warnf("the CoreDNS Configuration was not migrated: unable to migrate CoreDNS ConfigMap: %v. The existing CoreDNS "+
 			"Corefile configuration has been retained.", err)
 		return true, nil
 	}
 	fresh.Data = map[string]string{corefile: migrated, corefile + "-backup": config}
-	if err := write(i, fresh); err != nil {
+	if err := createOrUpdate(i, fresh); err != nil {
 		return false, err
 	}
 	i.Printf("[addons] Migrating CoreDNS Corefile\n")
@@ -169,10 +171,10 @@ func (i *Installer) dnsConfig() (keep bool, err error) {
 // mustMigrate reports whether the new CoreDNS version removes something that the Corefile uses, or adds a new default
 // (isCoreDNSConfigMapMigrationRequired).
 func (i *Installer) mustMigrate(config, version string) (bool, error) {
-	if i.Kubeadm.Minor < migrates || version == "" {
+	if i.Kubeadm.Minor < corefileMigrationSince || version == "" {
 		return false, nil
 	}
-	notices, err := migration.Deprecated(version, i.targetDNS(), config)
+	notices, err := migration.Deprecated(version, i.targetDNSVersion(), config)
 	if err != nil {
 		return false, fmt.Errorf("unable to get list of changes to the configuration.: %w", err)
 	}
@@ -195,7 +197,7 @@ func (i *Installer) useBackup() error {
 }
 
 // ensureDNSService creates the DNS Service, or updates the existing one (createDNSService).
-func (i *Installer) dnsService(address string) error {
+func (i *Installer) ensureDNSService(address string) error {
 	service := dnsService(i.Kubeadm.Minor, address)
 	_, err := api.CreateObject(i.Proc, i.Client, service.DeepCopy())
 	if err == nil {

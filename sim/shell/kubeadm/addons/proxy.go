@@ -121,7 +121,7 @@ func (c *Config) proxyConfigMap() *corev1.ConfigMap {
 	if subnet == "" {
 		subnet = `""`
 	}
-	cm := &corev1.ConfigMap{ObjectMeta: meta(kubeProxy, "app", kubeProxy), Data: map[string]string{
+	cm := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(kubeProxy, "app", kubeProxy), Data: map[string]string{
 		configKey: fmt.Sprintf(proxyConfig, subnet), kubeconfigKey: fmt.Sprintf(proxyKubeconfig, c.Endpoint)}}
 	if c.Kubeadm.Minor >= 19 {
 		cm.Annotations = map[string]string{hashKey: checksum(cm)}
@@ -159,12 +159,12 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 		container.Env = []corev1.EnvVar{{Name: "NODE_NAME", ValueFrom: &corev1.EnvVarSource{
 			FieldRef: &corev1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}
 	}
-	set := &appsv1.DaemonSet{ObjectMeta: meta(kubeProxy, "k8s-app", kubeProxy), Spec: appsv1.DaemonSetSpec{
+	set := &appsv1.DaemonSet{ObjectMeta: systemObjectMeta(kubeProxy, "k8s-app", kubeProxy), Spec: appsv1.DaemonSetSpec{
 		Selector:       &metav1.LabelSelector{MatchLabels: labels},
 		UpdateStrategy: appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
 			HostNetwork: true, ServiceAccountName: kubeProxy, Containers: []corev1.Container{container},
-			Tolerations: proxyTolerations(minor), NodeSelector: osLabel(minor, 15),
+			Tolerations: proxyTolerations(minor), NodeSelector: osNodeSelector(minor, 15),
 			Volumes: []corev1.Volume{{Name: kubeProxy, VolumeSource: corev1.VolumeSource{
 				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: kubeProxy}}}},
 				{Name: "xtables-lock", VolumeSource: host("/run/xtables.lock", &file)},
@@ -194,16 +194,16 @@ func proxyTolerations(minor int) (list []corev1.Toleration) {
 
 // proxyRole returns the Role and RoleBinding that let joining nodes read kube-proxy's configuration.
 func proxyRole() (*rbacv1.Role, *rbacv1.RoleBinding) {
-	role := &rbacv1.Role{ObjectMeta: meta(kubeProxy), Rules: []rbacv1.PolicyRule{{Verbs: []string{"get"},
+	role := &rbacv1.Role{ObjectMeta: systemObjectMeta(kubeProxy), Rules: []rbacv1.PolicyRule{{Verbs: []string{"get"},
 		APIGroups: []string{""}, Resources: []string{"configmaps"}, ResourceNames: []string{kubeProxy}}}}
-	return role, &rbacv1.RoleBinding{ObjectMeta: meta(kubeProxy),
+	return role, &rbacv1.RoleBinding{ObjectMeta: systemObjectMeta(kubeProxy),
 		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: kubeProxy},
 		Subjects: []rbacv1.Subject{{Kind: rbacv1.GroupKind, APIGroup: rbacv1.GroupName,
 			Name: "system:bootstrappers:kubeadm:default-node-token"}}}
 }
 
 // EnsureProxy installs kube-proxy or upgrades it to the configured release (EnsureProxyAddon).
-func (i *Installer) Proxy() error {
+func (i *Installer) EnsureProxy() error {
 	config := i.proxyConfigMap()
 	if i.Upgrade {
 		if now, err := api.GetObject[*corev1.ConfigMap](i.Proc, i.Client, metav1.NamespaceSystem, kubeProxy); err == nil &&
@@ -214,12 +214,16 @@ func (i *Installer) Proxy() error {
 	}
 	role, binding := proxyRole()
 	for _, step := range []func() error{
-		func() error { return write(i, config) },
-		func() error { return write(i, i.proxyDaemonSet()) },
-		func() error { return write(i, &corev1.ServiceAccount{ObjectMeta: meta(kubeProxy)}) },
-		func() error { return write(i, bindCluster("kubeadm:node-proxier", "system:node-proxier", kubeProxy)) },
-		func() error { return write(i, role) },
-		func() error { return write(i, binding) },
+		func() error { return createOrUpdate(i, config) },
+		func() error { return createOrUpdate(i, i.proxyDaemonSet()) },
+		func() error {
+			return createOrUpdate(i, &corev1.ServiceAccount{ObjectMeta: systemObjectMeta(kubeProxy)})
+		},
+		func() error {
+			return createOrUpdate(i, newClusterRoleBinding("kubeadm:node-proxier", "system:node-proxier", kubeProxy))
+		},
+		func() error { return createOrUpdate(i, role) },
+		func() error { return createOrUpdate(i, binding) },
 	} {
 		if err := step(); err != nil {
 			return err

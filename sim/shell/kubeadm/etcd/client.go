@@ -16,10 +16,10 @@ import (
 // and learners. Leaves out: external etcd, and the warnings that the client library logs.
 
 // timeouts returns the dial timeout and the request timeout for a request (etcdTimeout).
-func (c *Client) within(request any) (dial, call time.Duration) {
+func (c *Client) timeouts(request any) (dial, call time.Duration) {
 	_, status := request.(*raft.StatusRequest)
 	switch {
-	case c.release.Minor >= retrying:
+	case c.release.Minor >= backoffSince:
 		return 2 * time.Second, 2 * time.Second
 	case status:
 		return 5 * time.Second, 5 * time.Second
@@ -62,22 +62,22 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 
 // The minor releases in which kubeadm's retry behavior changed.
 const (
-	retrying = 17 // before v1.17, requests are not retried
-	polling  = 30 // since v1.30, requests are retried every 500ms for two minutes
+	backoffSince = 17 // before v1.17, requests are not retried
+	pollingSince = 30 // since v1.30, requests are retried every 500ms for two minutes
 )
 
 // retry calls attempt until it succeeds or this release's retry limit is reached. It returns the last error.
-func (c *Client) retry(ask func() error) error {
+func (c *Client) retry(attempt func() error) error {
 	began := c.proc.Now()
 	wait, steps := 100*time.Millisecond, 18 // kubeadm's etcdBackoff, about 200s in total
 	for n := 1; ; n++ {
-		err := ask()
+		err := attempt()
 		switch {
 		case err == nil:
 			return nil
-		case c.release.Minor < retrying, c.release.Minor < polling && n == steps:
+		case c.release.Minor < backoffSince, c.release.Minor < pollingSince && n == steps:
 			return err
-		case c.release.Minor >= polling:
+		case c.release.Minor >= pollingSince:
 			const within, every = 2 * time.Minute, 500 * time.Millisecond // kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
 			if c.proc.Now().Sub(began) >= within {
 				return err
@@ -91,8 +91,8 @@ func (c *Client) retry(ask func() error) error {
 }
 
 // send sends one request to the given endpoints over a new connection.
-func (c *Client) ask(endpoints []string, request any) (any, error) {
-	dial, within := c.within(request)
+func (c *Client) send(endpoints []string, request any) (any, error) {
+	dial, within := c.timeouts(request)
 	client := raft.NewClient(c.process, raft.ClientConfig{Endpoints: endpoints, Credentials: &c.credentials})
 	defer client.Close()
 	if err := client.WaitConnected(c.proc, dial); err != nil {
@@ -117,14 +117,14 @@ func (c *Client) Sync() error {
 }
 
 // memberListRequest returns a member list request. It is linearizable in the releases that use the etcd v3.5 client.
-func (c *Client) listing() *raft.MemberListRequest {
+func (c *Client) memberListRequest() *raft.MemberListRequest {
 	return &raft.MemberListRequest{Linearizable: c.release.Minor >= 22}
 }
 
 // Members returns the members of the cluster.
 func (c *Client) Members() (members []raft.Member, err error) {
 	err = c.retry(func() error {
-		answer, err := c.ask(c.Endpoints, c.listing())
+		answer, err := c.send(c.Endpoints, c.memberListRequest())
 		if err == nil {
 			members = answer.(*raft.MemberListResponse).Members
 		}
@@ -138,7 +138,7 @@ func (c *Client) Members() (members []raft.Member, err error) {
 func (c *Client) CheckHealth() error {
 	for _, endpoint := range c.Endpoints {
 		if err := c.retry(func() error {
-			_, err := c.ask([]string{endpoint}, &raft.StatusRequest{})
+			_, err := c.send([]string{endpoint}, &raft.StatusRequest{})
 			if err == sim.ErrTimeout {
 				err = fmt.Errorf("failed to dial endpoint %s with maintenance client: %w", endpoint, err)
 			}
@@ -167,9 +167,9 @@ func (c *Client) WaitAvailable(times int, every time.Duration) error {
 // filled in. It is not an error if the member already exists.
 func (c *Client) Add(name, peerURL string, learner bool) (members []raft.Member, err error) {
 	err = c.retry(func() error {
-		answer, err := c.ask(c.Endpoints, &raft.MemberAddRequest{PeerURLs: []string{peerURL}, IsLearner: learner})
+		answer, err := c.send(c.Endpoints, &raft.MemberAddRequest{PeerURLs: []string{peerURL}, IsLearner: learner})
 		if err == raft.ErrPeerURLExist {
-			answer, err = c.ask(c.Endpoints, c.listing())
+			answer, err = c.send(c.Endpoints, c.memberListRequest())
 		}
 		switch r := answer.(type) {
 		case *raft.MemberAddResponse:
@@ -204,22 +204,22 @@ func (c *Client) Promote(peerURL string) error {
 		return nil
 	}
 	id := members[i].ID
-	if c.release.Minor >= waitsForLearner {
-		if err := c.retry(func() error { return c.started(id) }); err != nil {
+	if c.release.Minor >= waitsForLearnerSince {
+		if err := c.retry(func() error { return c.checkStarted(id) }); err != nil {
 			return err
 		}
 	}
 	return c.retry(func() error {
-		_, err := c.ask(c.Endpoints, &raft.MemberPromoteRequest{ID: id})
+		_, err := c.send(c.Endpoints, &raft.MemberPromoteRequest{ID: id})
 		return err
 	})
 }
 
 // waitsForLearnerSince is the first minor release that waits for a learner to start before promoting it.
-const waitsForLearner = 36
+const waitsForLearnerSince = 36
 
-func (c *Client) started(id uint64) error {
-	answer, err := c.ask(c.Endpoints, c.listing())
+func (c *Client) checkStarted(id uint64) error {
+	answer, err := c.send(c.Endpoints, c.memberListRequest())
 	if err != nil {
 		return err
 	}
@@ -234,7 +234,7 @@ func (c *Client) started(id uint64) error {
 // Remove removes a member from the cluster. It is not an error if the member is already gone.
 func (c *Client) Remove(id uint64) error {
 	return c.retry(func() error {
-		_, err := c.ask(c.Endpoints, &raft.MemberRemoveRequest{ID: id})
+		_, err := c.send(c.Endpoints, &raft.MemberRemoveRequest{ID: id})
 		if err == raft.ErrMemberNotFound {
 			return nil
 		}

@@ -8,32 +8,32 @@ import (
 	"ksim/sim/api/table"
 )
 
-func (p *page) autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
-	p.head(h)
-	p.field(0, "CreationTimestamp", date(h.CreationTimestamp))
+func (p *describer) autoscaler(h *autoscalingv2.HorizontalPodAutoscaler) {
+	p.header(h)
+	p.field(0, "CreationTimestamp", formatDate(h.CreationTimestamp))
 	p.field(0, "Reference", h.Spec.ScaleTargetRef.Kind+"/"+h.Spec.ScaleTargetRef.Name)
 	p.field(0, "Metrics", "( current / target )")
 	for i := range h.Spec.Metrics {
-		now, amount, target := table.Metric(h, i)
+		now, amount, target := table.FormatMetric(h, i)
 		if amount != "" {
 			now += " (" + amount + ")"
 		}
-		p.put(1, "%s:\t%s / %s\n", metricName(&h.Spec.Metrics[i]), now, target)
+		p.printf(1, "%s:\t%s / %s\n", metricName(&h.Spec.Metrics[i]), now, target)
 	}
-	unset(p, "Min replicas", h.Spec.MinReplicas)
+	fieldOrUnset(p, "Min replicas", h.Spec.MinReplicas)
 	p.field(0, "Max replicas", h.Spec.MaxReplicas)
 	if b := h.Spec.Behavior; b != nil {
-		p.put(0, "Behavior:\n")
+		p.printf(0, "Behavior:\n")
 		p.scalingRules("Scale Up", b.ScaleUp)
 		p.scalingRules("Scale Down", b.ScaleDown)
 	}
-	p.put(0, "%s pods:\t%d current / %d desired\n", h.Spec.ScaleTargetRef.Kind, h.Status.CurrentReplicas,
+	p.printf(0, "%s pods:\t%d current / %d desired\n", h.Spec.ScaleTargetRef.Kind, h.Status.CurrentReplicas,
 		h.Status.DesiredReplicas)
 	if len(h.Status.Conditions) > 0 {
-		p.put(0, "Conditions:\n  Type\tStatus\tReason\tMessage\n  ----\t------\t------\t-------\n")
+		p.printf(0, "Conditions:\n  Type\tStatus\tReason\tMessage\n  ----\t------\t------\t-------\n")
 	}
 	for _, c := range h.Status.Conditions {
-		p.put(1, "%s\t%s\t%s\t%s\n", c.Type, c.Status, c.Reason, c.Message)
+		p.printf(1, "%s\t%s\t%s\t%s\n", c.Type, c.Status, c.Reason, c.Message)
 	}
 	p.events(h)
 }
@@ -64,19 +64,19 @@ func metricName(m *autoscalingv2.MetricSpec) string {
 	return fmt.Sprintf("<unknown metric type %q>", m.Type)
 }
 
-func (p *page) scalingRules(direction string, rules *autoscalingv2.HPAScalingRules) {
+func (p *describer) scalingRules(direction string, rules *autoscalingv2.HPAScalingRules) {
 	if rules == nil {
 		return
 	}
-	p.put(1, "%s:\n", direction)
+	p.printf(1, "%s:\n", direction)
 	if window := rules.StabilizationWindowSeconds; window != nil {
-		p.put(2, "Stabilization Window: %d seconds\n", *window)
+		p.printf(2, "Stabilization Window: %d seconds\n", *window)
 	}
 	if rules.SelectPolicy != nil {
-		p.put(2, "Select Policy: %s\n", *rules.SelectPolicy)
+		p.printf(2, "Select Policy: %s\n", *rules.SelectPolicy)
 	}
-	p.put(2, "Policies:\n")
+	p.printf(2, "Policies:\n")
 	for _, policy := range rules.Policies {
-		p.put(3, "- Type: %s\tValue: %d\tPeriod: %d seconds\n", policy.Type, policy.Value, policy.PeriodSeconds)
+		p.printf(3, "- Type: %s\tValue: %d\tPeriod: %d seconds\n", policy.Type, policy.Value, policy.PeriodSeconds)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // containers writes the containers of a pod with their statuses, or those of a template if pod is nil.
-func (p *page) containers(title string, list []corev1.Container, pod *corev1.Pod) {
+func (p *describer) containers(title string, list []corev1.Container, pod *corev1.Pod) {
 	indent := "  "
 	nameIndent := " "
 	none := ""
@@ -23,10 +23,10 @@ func (p *page) containers(title string, list []corev1.Container, pod *corev1.Pod
 	if len(list) == 0 {
 		none = " <none>"
 	}
-	p.put(0, "%s%s:%s\n", indent, title, none)
+	p.printf(0, "%s%s:%s\n", indent, title, none)
 	for i := range list {
 		c := &list[i]
-		p.put(1, "%s%s:\n", nameIndent, c.Name)
+		p.printf(1, "%s%s:\n", nameIndent, c.Name)
 		at := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == c.Name })
 		if at < 0 {
 			p.container(c, nil, pod)
@@ -36,7 +36,7 @@ func (p *page) containers(title string, list []corev1.Container, pod *corev1.Pod
 	}
 }
 
-func (p *page) container(c *corev1.Container, status *corev1.ContainerStatus, pod *corev1.Pod) {
+func (p *describer) container(c *corev1.Container, status *corev1.ContainerStatus, pod *corev1.Pod) {
 	if status != nil {
 		p.field(2, "Container ID", status.ContainerID)
 	}
@@ -49,14 +49,14 @@ func (p *page) container(c *corev1.Container, status *corev1.ContainerStatus, po
 	if c.SecurityContext != nil && c.SecurityContext.SeccompProfile != nil {
 		p.field(2, "SeccompProfile", c.SecurityContext.SeccompProfile.Type)
 	}
-	p.words("Command", c.Command)
-	p.words("Args", c.Args)
+	p.commandLine("Command", c.Command)
+	p.commandLine("Args", c.Args)
 	if status != nil {
-		p.state("State", &status.State)
+		p.containerState("State", &status.State)
 		if status.LastTerminationState.Terminated != nil {
-			p.state("Last State", &status.LastTerminationState)
+			p.containerState("Last State", &status.LastTerminationState)
 		}
-		p.field(2, "Ready", yes(status.Ready))
+		p.field(2, "Ready", formatBool(status.Ready))
 		p.field(2, "Restart Count", status.RestartCount)
 	}
 	p.resources(2, &c.Resources)
@@ -72,14 +72,14 @@ func (p *page) container(c *corev1.Container, status *corev1.ContainerStatus, po
 	p.mounts(c)
 }
 
-func yes(b bool) string {
+func formatBool(b bool) string {
 	if b {
 		return "True"
 	}
 	return "False"
 }
 
-func (p *page) ports(title string, ports []corev1.ContainerPort, number func(*corev1.ContainerPort) int32) {
+func (p *describer) ports(title string, ports []corev1.ContainerPort, number func(*corev1.ContainerPort) int32) {
 	var list []string
 	for i := range ports {
 		text := fmt.Sprintf("%d/%s", number(&ports[i]), ports[i].Protocol)
@@ -94,23 +94,23 @@ func (p *page) ports(title string, ports []corev1.ContainerPort, number func(*co
 	p.field(2, title, orNone(strings.Join(list, ", ")))
 }
 
-func (p *page) words(title string, words []string) {
+func (p *describer) commandLine(title string, words []string) {
 	if len(words) == 0 {
 		return
 	}
-	p.put(2, "%s:\n", title)
+	p.printf(2, "%s:\n", title)
 	for _, word := range words {
 		for _, line := range strings.Split(word, "\n") {
-			p.put(3, "%s\n", line)
+			p.printf(3, "%s\n", line)
 		}
 	}
 }
 
-func (p *page) state(title string, s *corev1.ContainerState) {
+func (p *describer) containerState(title string, s *corev1.ContainerState) {
 	switch {
 	case s.Running != nil:
 		p.field(2, title, "Running")
-		p.field(3, "Started", date(s.Running.StartedAt))
+		p.field(3, "Started", formatDate(s.Running.StartedAt))
 	case s.Terminated != nil:
 		p.field(2, title, "Terminated")
 		if s.Terminated.Reason != "" {
@@ -123,8 +123,8 @@ func (p *page) state(title string, s *corev1.ContainerState) {
 		if s.Terminated.Signal > 0 {
 			p.field(3, "Signal", s.Terminated.Signal)
 		}
-		p.field(3, "Started", date(s.Terminated.StartedAt))
-		p.field(3, "Finished", date(s.Terminated.FinishedAt))
+		p.field(3, "Started", formatDate(s.Terminated.StartedAt))
+		p.field(3, "Finished", formatDate(s.Terminated.FinishedAt))
 	default:
 		p.field(2, title, "Waiting")
 		if s.Waiting != nil && s.Waiting.Reason != "" {
@@ -133,16 +133,16 @@ func (p *page) state(title string, s *corev1.ContainerState) {
 	}
 }
 
-func (p *page) resources(level int, r *corev1.ResourceRequirements) {
+func (p *describer) resources(level int, r *corev1.ResourceRequirements) {
 	p.quantities(level, "Limits", r.Limits)
 	p.quantities(level, "Requests", r.Requests)
 }
 
-func (p *page) quantities(level int, title string, list corev1.ResourceList) {
+func (p *describer) quantities(level int, title string, list corev1.ResourceList) {
 	if len(list) == 0 {
 		return
 	}
-	p.put(level, "%s:\n", title)
+	p.printf(level, "%s:\n", title)
 	for _, name := range slices.Sorted(maps.Keys(list)) {
 		quantity := list[name]
 		p.field(level+1, string(name), quantity.String())
@@ -179,9 +179,9 @@ func probeText(probe *corev1.Probe) string {
 
 func isTrue(b *bool) bool { return b != nil && *b }
 
-func (p *page) environment(c *corev1.Container, pod *corev1.Pod) {
+func (p *describer) environment(c *corev1.Container, pod *corev1.Pod) {
 	if len(c.EnvFrom) > 0 {
-		p.put(2, "Environment Variables from:\n")
+		p.printf(2, "Environment Variables from:\n")
 	}
 	for _, from := range c.EnvFrom {
 		kind := ""
@@ -200,37 +200,37 @@ func (p *page) environment(c *corev1.Container, pod *corev1.Pod) {
 		if from.Prefix != "" {
 			kind += " with prefix '" + from.Prefix + "'"
 		}
-		p.put(3, "%s\t%s\tOptional: %t\n", name, kind, optional)
+		p.printf(3, "%s\t%s\tOptional: %t\n", name, kind, optional)
 	}
 	if len(c.Env) == 0 {
-		p.put(2, "Environment:\t<none>\n")
+		p.printf(2, "Environment:\t<none>\n")
 		return
 	}
-	p.put(2, "Environment:\n")
+	p.printf(2, "Environment:\n")
 	for i := range c.Env {
-		p.variable(&c.Env[i], c, pod)
+		p.envVar(&c.Env[i], c, pod)
 	}
 }
 
-func (p *page) variable(e *corev1.EnvVar, c *corev1.Container, pod *corev1.Pod) {
+func (p *describer) envVar(e *corev1.EnvVar, c *corev1.Container, pod *corev1.Pod) {
 	from := e.ValueFrom
 	switch {
 	case from == nil:
 		lines := strings.Split(e.Value, "\n")
 		p.field(3, e.Name, lines[0])
 		for _, line := range lines[1:] {
-			p.put(3, "\t%s\n", line)
+			p.printf(3, "\t%s\n", line)
 		}
 	case from.FieldRef != nil:
-		p.put(3, "%s:\t%s (%s:%s)\n", e.Name, fieldOf(pod, from.FieldRef.FieldPath), from.FieldRef.APIVersion,
+		p.printf(3, "%s:\t%s (%s:%s)\n", e.Name, fieldOf(pod, from.FieldRef.FieldPath), from.FieldRef.APIVersion,
 			from.FieldRef.FieldPath)
 	case from.ResourceFieldRef != nil:
-		p.put(3, "%s:\t%s (%s)\n", e.Name, resourceOf(c, from.ResourceFieldRef), from.ResourceFieldRef.Resource)
+		p.printf(3, "%s:\t%s (%s)\n", e.Name, resourceFieldValue(c, from.ResourceFieldRef), from.ResourceFieldRef.Resource)
 	case from.SecretKeyRef != nil:
-		p.put(3, "%s:\t<set to the key '%s' in secret '%s'>\tOptional: %t\n", e.Name, from.SecretKeyRef.Key,
+		p.printf(3, "%s:\t<set to the key '%s' in secret '%s'>\tOptional: %t\n", e.Name, from.SecretKeyRef.Key,
 			from.SecretKeyRef.Name, isTrue(from.SecretKeyRef.Optional))
 	case from.ConfigMapKeyRef != nil:
-		p.put(3, "%s:\t<set to the key '%s' of config map '%s'>\tOptional: %t\n", e.Name, from.ConfigMapKeyRef.Key,
+		p.printf(3, "%s:\t<set to the key '%s' of config map '%s'>\tOptional: %t\n", e.Name, from.ConfigMapKeyRef.Key,
 			from.ConfigMapKeyRef.Name, isTrue(from.ConfigMapKeyRef.Optional))
 	}
 }
@@ -255,7 +255,7 @@ func fieldOf(pod *corev1.Pod, path string) string {
 		"metadata.uid": string(pod.UID)}[path]
 }
 
-func resourceOf(c *corev1.Container, ref *corev1.ResourceFieldSelector) string {
+func resourceFieldValue(c *corev1.Container, ref *corev1.ResourceFieldSelector) string {
 	kind, name, _ := strings.Cut(ref.Resource, ".")
 	list := c.Resources.Requests
 	if kind == "limits" {
@@ -272,14 +272,14 @@ func resourceOf(c *corev1.Container, ref *corev1.ResourceFieldSelector) string {
 	return fmt.Sprint((value + divisor - 1) / divisor)
 }
 
-func (p *page) mounts(c *corev1.Container) {
+func (p *describer) mounts(c *corev1.Container) {
 	if len(c.VolumeMounts) == 0 {
-		p.put(2, "Mounts:\t<none>\n")
+		p.printf(2, "Mounts:\t<none>\n")
 		return
 	}
 	mounts := slices.Clone(c.VolumeMounts)
 	slices.SortStableFunc(mounts, func(a, b corev1.VolumeMount) int { return strings.Compare(a.MountPath, b.MountPath) })
-	p.put(2, "Mounts:\n")
+	p.printf(2, "Mounts:\n")
 	for _, m := range mounts {
 		flags := "rw"
 		if m.ReadOnly {
@@ -288,6 +288,6 @@ func (p *page) mounts(c *corev1.Container) {
 		if m.SubPath != "" {
 			flags += fmt.Sprintf(",path=%q", m.SubPath)
 		}
-		p.put(3, "%s from %s (%s)\n", m.MountPath, m.Name, flags)
+		p.printf(3, "%s from %s (%s)\n", m.MountPath, m.Name, flags)
 	}
 }

@@ -41,7 +41,7 @@ type Options struct {
 func Object(obj api.Object, from Reader, o Options) (string, error) {
 	var text bytes.Buffer
 	aligned := tabwriter.NewWriter(&text, 0, 8, 2, ' ', 0)
-	p := &page{Options: o, Reader: from, out: aligned}
+	p := &describer{Options: o, Reader: from, out: aligned}
 	err := p.describe(obj)
 	aligned.Flush()
 	return text.String(), err
@@ -50,34 +50,36 @@ func Object(obj api.Object, from Reader, o Options) (string, error) {
 // Template describes a pod template as rollout history does, leaving tabs unexpanded.
 func Template(t *corev1.PodTemplateSpec, minor int) string {
 	var text bytes.Buffer
-	p := &page{Options: Options{Minor: minor}, out: &text}
-	p.template(t)
+	p := &describer{Options: Options{Minor: minor}, out: &text}
+	p.podTemplate(t)
 	return text.String()
 }
 
 // describer writes one description. Tabs separate cells, which are aligned across consecutive lines.
-type page struct {
+type describer struct {
 	Options
 	Reader
 	out io.Writer
 }
 
 // printf writes formatted text, indented by two spaces per level.
-func (p *page) put(level int, format string, args ...any) {
+func (p *describer) printf(level int, format string, args ...any) {
 	fmt.Fprintf(p.out, strings.Repeat("  ", level)+format, args...)
 }
 
-func (p *page) field(level int, name string, value any) { p.put(level, "%s:\t%v\n", name, value) }
+func (p *describer) field(level int, name string, value any) {
+	p.printf(level, "%s:\t%v\n", name, value)
+}
 
 // fieldIfSet writes a field only if its value is not nil.
-func set[T any](p *page, name string, value *T) {
+func fieldIfSet[T any](p *describer, name string, value *T) {
 	if value != nil {
 		p.field(0, name, *value)
 	}
 }
 
 // fieldOrUnset writes a field's value, or <unset> if it is nil.
-func unset[T any](p *page, name string, value *T) {
+func fieldOrUnset[T any](p *describer, name string, value *T) {
 	if value == nil {
 		p.field(0, name, "<unset>")
 		return
@@ -92,9 +94,9 @@ func orNone(text string) string {
 	return text
 }
 
-func date(t metav1.Time) string { return t.UTC().Format(time.RFC1123Z) }
+func formatDate(t metav1.Time) string { return t.UTC().Format(time.RFC1123Z) }
 
-func (p *page) since(t metav1.Time) string {
+func (p *describer) age(t metav1.Time) string {
 	if t.IsZero() {
 		return "<unknown>"
 	}
@@ -102,17 +104,17 @@ func (p *page) since(t metav1.Time) string {
 }
 
 // multiline writes a title followed by one value per line.
-func (p *page) multiline(title string, lines []string) {
+func (p *describer) multiline(title string, lines []string) {
 	if len(lines) == 0 {
 		lines = []string{"<none>"}
 	}
-	p.put(0, "%s:\t%s\n", title, lines[0])
+	p.printf(0, "%s:\t%s\n", title, lines[0])
 	for _, line := range lines[1:] {
-		p.put(0, "\t%s\n", line)
+		p.printf(0, "\t%s\n", line)
 	}
 }
 
-func (p *page) labels(title string, set map[string]string) {
+func (p *describer) labels(title string, set map[string]string) {
 	var lines []string
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		lines = append(lines, key+"="+set[key])
@@ -121,19 +123,19 @@ func (p *page) labels(title string, set map[string]string) {
 }
 
 // maxAnnotationLen is the maximum length of an annotation line, as in kubectl.
-const longest = 140
+const maxAnnotationLen = 140
 
-func (p *page) annotations(title string, set map[string]string) {
+func (p *describer) annotations(title string, set map[string]string) {
 	var lines []string
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		value := strings.TrimSuffix(set[key], "\n")
 		switch {
 		case key == corev1.LastAppliedConfigAnnotation:
-		case len(key)+len(value)+2 > longest || strings.Contains(value, "\n"):
+		case len(key)+len(value)+2 > maxAnnotationLen || strings.Contains(value, "\n"):
 			lines = append(lines, key+":")
 			for _, part := range strings.Split(value, "\n") {
-				if len(part) > longest-2 {
-					part = part[:longest-2] + "..."
+				if len(part) > maxAnnotationLen-2 {
+					part = part[:maxAnnotationLen-2] + "..."
 				}
 				lines = append(lines, "  "+part)
 			}
@@ -145,27 +147,27 @@ func (p *page) annotations(title string, set map[string]string) {
 }
 
 // header writes the name, namespace, labels and annotations with which most descriptions begin.
-func (p *page) head(obj api.Object) {
+func (p *describer) header(obj api.Object) {
 	p.field(0, "Name", obj.GetName())
 	if obj.GetNamespace() != "" {
 		p.field(0, "Namespace", obj.GetNamespace())
 	}
-	p.marks(obj)
+	p.labelsAndAnnotations(obj)
 }
 
-func (p *page) marks(obj api.Object) {
+func (p *describer) labelsAndAnnotations(obj api.Object) {
 	p.labels("Labels", obj.GetLabels())
 	p.annotations("Annotations", obj.GetAnnotations())
 }
 
-func (p *page) controller(obj api.Object) {
+func (p *describer) controlledBy(obj api.Object) {
 	if owner := metav1.GetControllerOf(obj); owner != nil {
 		p.field(0, "Controlled By", owner.Kind+"/"+owner.Name)
 	}
 }
 
 // events writes the events of an object.
-func (p *page) events(obj api.Object) {
+func (p *describer) events(obj api.Object) {
 	kind := ""
 	if res := api.ResourceOf(obj); res != nil {
 		kind = res.GVK.Kind
@@ -174,7 +176,7 @@ func (p *page) events(obj api.Object) {
 }
 
 // eventsOf writes the events that refer to the object by any of the given UIDs. An empty kind matches any kind.
-func (p *page) eventsOf(obj api.Object, kind string, ids ...types.UID) {
+func (p *describer) eventsOf(obj api.Object, kind string, ids ...types.UID) {
 	if !p.Events {
 		return
 	}
@@ -194,27 +196,27 @@ func (p *page) eventsOf(obj api.Object, kind string, ids ...types.UID) {
 		}
 	}
 	if len(list) == 0 {
-		p.put(0, "Events:\t<none>\n")
+		p.printf(0, "Events:\t<none>\n")
 		return
 	}
 	slices.SortStableFunc(list, func(a, b *corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) })
-	p.put(0, "Events:\n  Type\tReason\tAge\tFrom\tMessage\n  ----\t------\t----\t----\t-------\n")
+	p.printf(0, "Events:\n  Type\tReason\tAge\tFrom\tMessage\n  ----\t------\t----\t----\t-------\n")
 	for _, e := range list {
 		p.event(e)
 	}
 }
 
-func (p *page) event(e *corev1.Event) {
+func (p *describer) event(e *corev1.Event) {
 	first := e.FirstTimestamp
 	if !e.EventTime.IsZero() {
 		first = metav1.Time(e.EventTime)
 	}
-	age := p.since(first)
+	age := p.age(first)
 	switch {
 	case e.Series != nil:
-		age = fmt.Sprintf("%s (x%d over %s)", p.since(metav1.Time(e.Series.LastObservedTime)), e.Series.Count, age)
+		age = fmt.Sprintf("%s (x%d over %s)", p.age(metav1.Time(e.Series.LastObservedTime)), e.Series.Count, age)
 	case e.Count > 1:
-		age = fmt.Sprintf("%s (x%d over %s)", p.since(e.LastTimestamp), e.Count, age)
+		age = fmt.Sprintf("%s (x%d over %s)", p.age(e.LastTimestamp), e.Count, age)
 	}
 	source, message := e.Source.Component, strings.TrimSpace(e.Message)
 	if source == "" {
@@ -223,5 +225,5 @@ func (p *page) event(e *corev1.Event) {
 	if e.InvolvedObject.FieldPath != "" && p.Minor >= 35 {
 		message = e.InvolvedObject.FieldPath + ": " + message
 	}
-	p.put(1, "%s\t%s\t%s\t%s\t%s\n", e.Type, e.Reason, age, source, message)
+	p.printf(1, "%s\t%s\t%s\t%s\t%s\n", e.Type, e.Reason, age, source, message)
 }

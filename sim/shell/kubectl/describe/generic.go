@@ -13,7 +13,7 @@ import (
 )
 
 // generic lists the fields of an object that has no dedicated describer (genericDescriber).
-func (p *page) generic(obj api.Object) {
+func (p *describer) generic(obj api.Object) {
 	text, err := json.Marshal(obj)
 	content := map[string]any{}
 	if err == nil {
@@ -27,39 +27,39 @@ func (p *page) generic(obj api.Object) {
 	}
 	p.field(0, "Name", obj.GetName())
 	p.field(0, "Namespace", obj.GetNamespace())
-	p.marks(obj)
+	p.labelsAndAnnotations(obj)
 	if meta, ok := content["metadata"].(map[string]any); ok {
 		for _, shown := range [...]string{"managedFields", "name", "namespace", "labels", "annotations"} {
 			delete(meta, shown)
 		}
 	}
-	p.content(0, content)
+	p.genericFields(0, content)
 	p.events(obj)
 }
 
-func (p *page) content(level int, fields map[string]any) {
+func (p *describer) genericFields(level int, fields map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		switch value := fields[name].(type) {
 		case map[string]any:
-			p.put(level, "%s:\n", title(name))
-			p.content(level+1, value)
+			p.printf(level, "%s:\n", fieldTitle(name))
+			p.genericFields(level+1, value)
 		case []any:
-			p.put(level, "%s:\n", title(name))
+			p.printf(level, "%s:\n", fieldTitle(name))
 			for _, item := range value {
 				if inner, ok := item.(map[string]any); ok {
-					p.content(level+1, inner)
+					p.genericFields(level+1, inner)
 				} else {
-					p.put(level+1, "%v\n", item)
+					p.printf(level+1, "%v\n", item)
 				}
 			}
 		default:
-			p.field(level, title(name), value)
+			p.field(level, fieldTitle(name), value)
 		}
 	}
 }
 
 // fieldTitle converts a field name to words, such as holderIdentity to "Holder Identity" (smartLabelFor).
-func title(name string) string {
+func fieldTitle(name string) string {
 	if strings.IndexFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && r != '-' }) >= 0 {
 		return name
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // describe dispatches to the describer for the object's type, like kubectl's describerMap.
-func (p *page) describe(obj api.Object) error {
+func (p *describer) describe(obj api.Object) error {
 	switch obj := obj.(type) {
 	case *corev1.Pod:
 		p.pod(obj)
@@ -47,13 +47,13 @@ func (p *page) describe(obj api.Object) error {
 	case *networkingv1.Ingress:
 		p.ingress(obj)
 	default:
-		return p.plain(obj)
+		return p.describeOther(obj)
 	}
 	return nil
 }
 
 // describeOther dispatches the kinds that describe does not handle, such as configuration, storage and RBAC objects.
-func (p *page) plain(obj api.Object) error {
+func (p *describer) describeOther(obj api.Object) error {
 	switch obj := obj.(type) {
 	case *corev1.ConfigMap:
 		p.configMap(obj)
@@ -70,11 +70,11 @@ func (p *page) plain(obj api.Object) error {
 	case *corev1.PersistentVolume:
 		p.persistentVolume(obj)
 	case *corev1.PersistentVolumeClaim:
-		return p.claim(obj)
+		return p.persistentVolumeClaim(obj)
 	case *storagev1.StorageClass:
 		p.storageClass(obj)
 	case *policyv1.PodDisruptionBudget:
-		p.budget(obj)
+		p.podDisruptionBudget(obj)
 	case *schedulingv1.PriorityClass:
 		p.priorityClass(obj)
 	case *autoscalingv2.HorizontalPodAutoscaler:
@@ -84,9 +84,9 @@ func (p *page) plain(obj api.Object) error {
 	case *rbacv1.ClusterRole:
 		p.role(obj, obj.Rules)
 	case *rbacv1.RoleBinding:
-		p.binding(obj, obj.RoleRef, obj.Subjects)
+		p.roleBinding(obj, obj.RoleRef, obj.Subjects)
 	case *rbacv1.ClusterRoleBinding:
-		p.binding(obj, obj.RoleRef, obj.Subjects)
+		p.roleBinding(obj, obj.RoleRef, obj.Subjects)
 	default:
 		p.generic(obj)
 	}

@@ -14,16 +14,16 @@ import (
 	"ksim/sim/api"
 )
 
-func (p *page) service(s *corev1.Service) error {
+func (p *describer) service(s *corev1.Service) error {
 	slices, err := p.Search(api.EndpointSlices, s.Namespace,
 		labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: s.Name}), nil)
 	if err != nil {
 		slices = nil // kubectl ignores this error
 	}
-	p.head(s)
+	p.header(s)
 	p.field(0, "Selector", labels.FormatLabels(s.Spec.Selector))
 	p.field(0, "Type", s.Spec.Type)
-	set(p, "IP Family Policy", s.Spec.IPFamilyPolicy)
+	fieldIfSet(p, "IP Family Policy", s.Spec.IPFamilyPolicy)
 	var families []string
 	for _, f := range s.Spec.IPFamilies {
 		families = append(families, string(f))
@@ -31,7 +31,7 @@ func (p *page) service(s *corev1.Service) error {
 	p.field(0, "IP Families", orNone(strings.Join(families, ",")))
 	p.field(0, "IP", s.Spec.ClusterIP)
 	p.field(0, "IPs", orNone(strings.Join(s.Spec.ClusterIPs, ",")))
-	p.some("External IPs", s.Spec.ExternalIPs)
+	p.listIfNotEmpty("External IPs", s.Spec.ExternalIPs)
 	if s.Spec.LoadBalancerIP != "" {
 		p.field(0, "Desired LoadBalancer IP", s.Spec.LoadBalancerIP)
 	}
@@ -58,37 +58,37 @@ func (p *page) service(s *corev1.Service) error {
 	if s.Spec.ExternalTrafficPolicy != "" {
 		p.field(0, "External Traffic Policy", s.Spec.ExternalTrafficPolicy)
 	}
-	set(p, "Internal Traffic Policy", s.Spec.InternalTrafficPolicy)
+	fieldIfSet(p, "Internal Traffic Policy", s.Spec.InternalTrafficPolicy)
 	if s.Spec.HealthCheckNodePort != 0 {
 		p.field(0, "HealthCheck NodePort", s.Spec.HealthCheckNodePort)
 	}
-	p.some("LoadBalancer Source Ranges", s.Spec.LoadBalancerSourceRanges)
-	set(p, "Traffic Distribution", s.Spec.TrafficDistribution)
+	p.listIfNotEmpty("LoadBalancer Source Ranges", s.Spec.LoadBalancerSourceRanges)
+	fieldIfSet(p, "Traffic Distribution", s.Spec.TrafficDistribution)
 	p.events(s)
 	return nil
 }
 
 // listIfNotEmpty writes a comma-separated list field, or nothing if the list is empty.
-func (p *page) some(title string, list []string) {
+func (p *describer) listIfNotEmpty(title string, list []string) {
 	if len(list) > 0 {
 		p.field(0, title, strings.Join(list, ","))
 	}
 }
 
-func (p *page) servicePort(port *corev1.ServicePort, slices []api.Object) {
+func (p *describer) servicePort(port *corev1.ServicePort, slices []api.Object) {
 	name := port.Name
 	if name == "" {
 		name = "<unset>"
 	}
-	p.put(0, "Port:\t%s\t%d/%s\n", name, port.Port, port.Protocol)
+	p.printf(0, "Port:\t%s\t%d/%s\n", name, port.Port, port.Protocol)
 	target := port.TargetPort.StrVal
 	if port.TargetPort.Type == intstr.Int {
 		target = strconv.Itoa(int(port.TargetPort.IntVal))
 	}
-	p.put(0, "TargetPort:\t%s/%s\n", target, port.Protocol)
-	set(p, "AppProtocol", port.AppProtocol)
+	p.printf(0, "TargetPort:\t%s/%s\n", target, port.Protocol)
+	fieldIfSet(p, "AppProtocol", port.AppProtocol)
 	if port.NodePort != 0 {
-		p.put(0, "NodePort:\t%s\t%d/%s\n", name, port.NodePort, port.Protocol)
+		p.printf(0, "NodePort:\t%s\t%d/%s\n", name, port.NodePort, port.Protocol)
 	}
 	p.field(0, "Endpoints", endpointsText(slices, port.Name))
 }
@@ -131,9 +131,9 @@ func endpointsText(slices []api.Object, port string) string {
 	return fmt.Sprintf("%s + %d more...", strings.Join(all[:3], ","), len(all)-3)
 }
 
-func (p *page) endpoints(e *corev1.Endpoints) {
-	p.head(e)
-	p.put(0, "Subsets:\n")
+func (p *describer) endpoints(e *corev1.Endpoints) {
+	p.header(e)
+	p.printf(0, "Subsets:\n")
 	for i := range e.Subsets {
 		s := &e.Subsets[i]
 		for _, part := range [...]struct {
@@ -147,63 +147,63 @@ func (p *page) endpoints(e *corev1.Endpoints) {
 			p.field(1, part.title, orNone(strings.Join(ips, ",")))
 		}
 		if len(s.Ports) > 0 {
-			p.put(1, "Ports:\n    Name\tPort\tProtocol\n    ----\t----\t--------\n")
+			p.printf(1, "Ports:\n    Name\tPort\tProtocol\n    ----\t----\t--------\n")
 		}
 		for _, port := range s.Ports {
 			name := port.Name
 			if name == "" {
 				name = "<unset>"
 			}
-			p.put(2, "%s\t%d\t%s\n", name, port.Port, port.Protocol)
+			p.printf(2, "%s\t%d\t%s\n", name, port.Port, port.Protocol)
 		}
-		p.put(0, "\n")
+		p.printf(0, "\n")
 	}
 	p.events(e)
 }
 
-func text[T any](value *T) string {
+func valueOrUnset[T any](value *T) string {
 	if value == nil {
 		return "<unset>"
 	}
 	return fmt.Sprint(*value)
 }
 
-func (p *page) endpointSlice(s *discoveryv1.EndpointSlice) {
-	p.head(s)
+func (p *describer) endpointSlice(s *discoveryv1.EndpointSlice) {
+	p.header(s)
 	p.field(0, "AddressType", s.AddressType)
 	if len(s.Ports) == 0 {
-		p.put(0, "Ports: <unset>\n")
+		p.printf(0, "Ports: <unset>\n")
 	} else {
-		p.put(0, "Ports:\n  Name\tPort\tProtocol\n  ----\t----\t--------\n")
+		p.printf(0, "Ports:\n  Name\tPort\tProtocol\n  ----\t----\t--------\n")
 	}
 	for _, port := range s.Ports {
-		name := text(port.Name)
+		name := valueOrUnset(port.Name)
 		if name == "" {
 			name = "<unset>"
 		}
-		p.put(1, "%s\t%s\t%s\n", name, text(port.Port), text(port.Protocol))
+		p.printf(1, "%s\t%s\t%s\n", name, valueOrUnset(port.Port), valueOrUnset(port.Protocol))
 	}
 	if len(s.Endpoints) == 0 {
-		p.put(0, "Endpoints: <none>\n")
+		p.printf(0, "Endpoints: <none>\n")
 	} else {
-		p.put(0, "Endpoints:\n")
+		p.printf(0, "Endpoints:\n")
 	}
 	for i := range s.Endpoints {
 		e := &s.Endpoints[i]
-		p.put(1, "- Addresses:\t%s\n", orNone(strings.Join(e.Addresses, ", ")))
-		p.put(2, "Conditions:\n")
-		p.field(3, "Ready", text(e.Conditions.Ready))
-		p.field(2, "Hostname", text(e.Hostname))
+		p.printf(1, "- Addresses:\t%s\n", orNone(strings.Join(e.Addresses, ", ")))
+		p.printf(2, "Conditions:\n")
+		p.field(3, "Ready", valueOrUnset(e.Conditions.Ready))
+		p.field(2, "Hostname", valueOrUnset(e.Hostname))
 		if e.TargetRef != nil {
 			p.field(2, "TargetRef", e.TargetRef.Kind+"/"+e.TargetRef.Name)
 		}
-		p.field(2, "NodeName", text(e.NodeName))
-		p.field(2, "Zone", text(e.Zone))
+		p.field(2, "NodeName", valueOrUnset(e.NodeName))
+		p.field(2, "Zone", valueOrUnset(e.Zone))
 	}
 	p.events(s)
 }
 
-func (p *page) ingress(i *networkingv1.Ingress) {
+func (p *describer) ingress(i *networkingv1.Ingress) {
 	p.field(0, "Name", i.Name)
 	p.labels("Labels", i.Labels)
 	p.field(0, "Namespace", i.Namespace)
@@ -219,20 +219,20 @@ func (p *page) ingress(i *networkingv1.Ingress) {
 	p.field(0, "Ingress Class", class)
 	standard := "<default>"
 	if i.Spec.DefaultBackend != nil {
-		standard = p.backend(i.Namespace, i.Spec.DefaultBackend)
+		standard = p.formatBackend(i.Namespace, i.Spec.DefaultBackend)
 	}
 	p.field(0, "Default backend", standard)
 	if len(i.Spec.TLS) > 0 {
-		p.put(0, "TLS:\n")
+		p.printf(0, "TLS:\n")
 	}
 	for _, t := range i.Spec.TLS {
 		if t.SecretName == "" {
-			p.put(1, "SNI routes %s\n", strings.Join(t.Hosts, ","))
+			p.printf(1, "SNI routes %s\n", strings.Join(t.Hosts, ","))
 		} else {
-			p.put(1, "%s terminates %s\n", t.SecretName, strings.Join(t.Hosts, ","))
+			p.printf(1, "%s terminates %s\n", t.SecretName, strings.Join(t.Hosts, ","))
 		}
 	}
-	p.put(0, "Rules:\n  Host\tPath\tBackends\n  ----\t----\t--------\n")
+	p.printf(0, "Rules:\n  Host\tPath\tBackends\n  ----\t----\t--------\n")
 	rules := 0
 	for _, r := range i.Spec.Rules {
 		if r.HTTP == nil {
@@ -243,20 +243,20 @@ func (p *page) ingress(i *networkingv1.Ingress) {
 		if host == "" {
 			host = "*"
 		}
-		p.put(1, "%s\t\n", host)
+		p.printf(1, "%s\t\n", host)
 		for j := range r.HTTP.Paths {
 			path := &r.HTTP.Paths[j]
-			p.put(2, "\t%s \t%s\n", path.Path, p.backend(i.Namespace, &path.Backend))
+			p.printf(2, "\t%s \t%s\n", path.Path, p.formatBackend(i.Namespace, &path.Backend))
 		}
 	}
 	if rules == 0 {
-		p.put(1, "*\t*\t%s\n", standard)
+		p.printf(1, "*\t*\t%s\n", standard)
 	}
 	p.annotations("Annotations", i.Annotations)
 	p.events(i)
 }
 
-func (p *page) backend(namespace string, b *networkingv1.IngressBackend) string {
+func (p *describer) formatBackend(namespace string, b *networkingv1.IngressBackend) string {
 	if b.Service == nil {
 		if b.Resource == nil {
 			return ""

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/api"
 )
 
-func (p *page) node(n *corev1.Node) error {
+func (p *describer) node(n *corev1.Node) error {
 	pods, err := p.Search(api.Pods, metav1.NamespaceAll, nil, fields.AndSelectors(
 		fields.OneTermEqualSelector("spec.nodeName", n.Name),
 		fields.OneTermNotEqualSelector("status.phase", string(corev1.PodSucceeded)),
@@ -24,9 +24,9 @@ func (p *page) node(n *corev1.Node) error {
 		return err
 	}
 	p.field(0, "Name", n.Name)
-	p.field(0, "Roles", orNone(strings.Join(roles(n), ",")))
-	p.marks(n)
-	p.field(0, "CreationTimestamp", date(n.CreationTimestamp))
+	p.field(0, "Roles", orNone(strings.Join(nodeRoles(n), ",")))
+	p.labelsAndAnnotations(n)
+	p.field(0, "CreationTimestamp", formatDate(n.CreationTimestamp))
 	taints := slices.Clone(n.Spec.Taints)
 	slices.SortStableFunc(taints, func(a, b corev1.Taint) int {
 		return strings.Compare(string(a.Effect)+","+a.Key, string(b.Effect)+","+b.Key)
@@ -46,7 +46,7 @@ func (p *page) node(n *corev1.Node) error {
 	return nil
 }
 
-func roles(n *corev1.Node) []string {
+func nodeRoles(n *corev1.Node) []string {
 	var list []string
 	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
 		if role, ok := strings.CutPrefix(key, "node-role.kubernetes.io/"); ok && role != "" {
@@ -59,7 +59,7 @@ func roles(n *corev1.Node) []string {
 	return slices.Compact(list)
 }
 
-func (p *page) lease(n *corev1.Node) {
+func (p *describer) lease(n *corev1.Node) {
 	obj, err := p.Find(api.Leases, corev1.NamespaceNodeLease, n.Name)
 	if err != nil {
 		p.field(0, "Lease", "Failed to get lease: "+err.Error())
@@ -70,31 +70,31 @@ func (p *page) lease(n *corev1.Node) {
 		if t == nil {
 			return "<unset>"
 		}
-		return date(metav1.Time(*t))
+		return formatDate(metav1.Time(*t))
 	}
-	p.put(0, "Lease:\n")
-	p.field(1, "HolderIdentity", text(lease.HolderIdentity))
+	p.printf(0, "Lease:\n")
+	p.field(1, "HolderIdentity", valueOrUnset(lease.HolderIdentity))
 	p.field(1, "AcquireTime", at(lease.AcquireTime))
 	p.field(1, "RenewTime", at(lease.RenewTime))
 }
 
-func (p *page) nodeStatus(n *corev1.Node) {
+func (p *describer) nodeStatus(n *corev1.Node) {
 	if len(n.Status.Conditions) > 0 {
-		p.put(0, "Conditions:\n  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage\n"+
+		p.printf(0, "Conditions:\n  Type\tStatus\tLastHeartbeatTime\tLastTransitionTime\tReason\tMessage\n"+
 			"  ----\t------\t-----------------\t------------------\t------\t-------\n")
 	}
 	for _, c := range n.Status.Conditions {
-		p.put(1, "%s \t%s \t%s \t%s \t%s \t%s\n", c.Type, c.Status, date(c.LastHeartbeatTime), date(c.LastTransitionTime),
+		p.printf(1, "%s \t%s \t%s \t%s \t%s \t%s\n", c.Type, c.Status, formatDate(c.LastHeartbeatTime), formatDate(c.LastTransitionTime),
 			c.Reason, c.Message)
 	}
-	p.put(0, "Addresses:\n")
+	p.printf(0, "Addresses:\n")
 	for _, a := range n.Status.Addresses {
 		p.field(1, string(a.Type), a.Address)
 	}
 	p.quantities(0, "Capacity", n.Status.Capacity)
 	p.quantities(0, "Allocatable", n.Status.Allocatable)
 	info := &n.Status.NodeInfo
-	p.put(0, "System Info:\n")
+	p.printf(0, "System Info:\n")
 	p.field(1, "Machine ID", info.MachineID)
 	p.field(1, "System UUID", info.SystemUUID)
 	p.field(1, "Boot ID", info.BootID)
@@ -110,16 +110,16 @@ func (p *page) nodeStatus(n *corev1.Node) {
 	if n.Spec.PodCIDR != "" {
 		p.field(0, "PodCIDR", n.Spec.PodCIDR)
 	}
-	p.some("PodCIDRs", n.Spec.PodCIDRs)
+	p.listIfNotEmpty("PodCIDRs", n.Spec.PodCIDRs)
 	if n.Spec.ProviderID != "" {
 		p.field(0, "ProviderID", n.Spec.ProviderID)
 	}
 }
 
 // nodePods writes the resource requests and limits of the pods on a node, like kubectl's describeNodeResource.
-func (p *page) nodePods(n *corev1.Node, pods []api.Object) {
-	p.put(0, "Non-terminated Pods:\t(%d in total)\n", len(pods))
-	p.put(0, "  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge\n"+
+func (p *describer) nodePods(n *corev1.Node, pods []api.Object) {
+	p.printf(0, "Non-terminated Pods:\t(%d in total)\n", len(pods))
+	p.printf(0, "  Namespace\tName\t\tCPU Requests\tCPU Limits\tMemory Requests\tMemory Limits\tAge\n"+
 		"  ---------\t----\t\t------------\t----------\t---------------\t-------------\t---\n")
 	have := n.Status.Allocatable
 	if len(have) == 0 {
@@ -128,14 +128,14 @@ func (p *page) nodePods(n *corev1.Node, pods []api.Object) {
 	requests, limits := corev1.ResourceList{}, corev1.ResourceList{}
 	for _, obj := range pods {
 		pod := obj.(*corev1.Pod)
-		asks, may := total(&pod.Spec, requestsOf), total(&pod.Spec, limitsOf)
-		add(requests, asks)
-		add(limits, may)
-		p.put(1, "%s\t%s\t\t%s\t%s\t%s\t%s\t%s\n", pod.Namespace, pod.Name, share(asks, have, corev1.ResourceCPU),
-			share(may, have, corev1.ResourceCPU), share(asks, have, corev1.ResourceMemory),
-			share(may, have, corev1.ResourceMemory), p.since(pod.CreationTimestamp))
+		asks, may := podResources(&pod.Spec, requestsOf), podResources(&pod.Spec, limitsOf)
+		addResources(requests, asks)
+		addResources(limits, may)
+		p.printf(1, "%s\t%s\t\t%s\t%s\t%s\t%s\t%s\n", pod.Namespace, pod.Name, formatWithPercent(asks, have, corev1.ResourceCPU),
+			formatWithPercent(may, have, corev1.ResourceCPU), formatWithPercent(asks, have, corev1.ResourceMemory),
+			formatWithPercent(may, have, corev1.ResourceMemory), p.age(pod.CreationTimestamp))
 	}
-	p.put(0, "Allocated resources:\n  (Total limits may be over 100 percent, i.e., overcommitted.)\n"+
+	p.printf(0, "Allocated resources:\n  (Total limits may be over 100 percent, i.e., overcommitted.)\n"+
 		"  Resource\tRequests\tLimits\n  --------\t--------\t------\n")
 	names := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage}
 	var extended []corev1.ResourceName
@@ -148,16 +148,16 @@ func (p *page) nodePods(n *corev1.Node, pods []api.Object) {
 		}
 	}
 	for _, name := range names {
-		p.put(1, "%s\t%s\t%s\n", name, share(requests, have, name), share(limits, have, name))
+		p.printf(1, "%s\t%s\t%s\n", name, formatWithPercent(requests, have, name), formatWithPercent(limits, have, name))
 	}
 	for _, name := range extended {
 		asks, may := requests[name], limits[name]
-		p.put(1, "%s\t%s\t%s\n", name, asks.String(), may.String())
+		p.printf(1, "%s\t%s\t%s\n", name, asks.String(), may.String())
 	}
 }
 
 // formatWithPercent formats the named quantity in list together with its percentage of the same resource in have.
-func share(list, have corev1.ResourceList, name corev1.ResourceName) string {
+func formatWithPercent(list, have corev1.ResourceList, name corev1.ResourceName) string {
 	quantity, all := list[name], have[name]
 	percent := int64(0)
 	if all.Sign() > 0 {
@@ -173,7 +173,7 @@ func share(list, have corev1.ResourceList, name corev1.ResourceName) string {
 func requestsOf(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Requests }
 func limitsOf(r *corev1.ResourceRequirements) corev1.ResourceList   { return r.Limits }
 
-func add(to, more corev1.ResourceList) {
+func addResources(to, more corev1.ResourceList) {
 	for name, quantity := range more { // any order: each resource is summed independently
 		sum := to[name]
 		sum.Add(quantity)
@@ -182,7 +182,7 @@ func add(to, more corev1.ResourceList) {
 }
 
 // maxResources raises each quantity in to so that it is at least the corresponding one in least.
-func raise(to, least corev1.ResourceList) {
+func maxResources(to, least corev1.ResourceList) {
 	for name, quantity := range least { // any order: each resource is compared independently
 		if have, ok := to[name]; !ok || have.Cmp(quantity) < 0 {
 			to[name] = quantity
@@ -192,32 +192,32 @@ func raise(to, least corev1.ResourceList) {
 
 // podResources returns a pod's effective requests or limits: the sum over its containers or, if larger, the needs of
 // any init container plus the sidecars started before it (component-helpers resource/helpers.go).
-func total(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
+func podResources(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}
 	first := corev1.ResourceList{}
 	for i := range spec.Containers {
-		add(sum, of(&spec.Containers[i].Resources))
+		addResources(sum, of(&spec.Containers[i].Resources))
 	}
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			add(sidecars, of(&c.Resources))
-			raise(first, sidecars)
+			addResources(sidecars, of(&c.Resources))
+			maxResources(first, sidecars)
 			continue
 		}
 		own := corev1.ResourceList{}
-		add(own, sidecars)
-		add(own, of(&c.Resources))
-		raise(first, own)
+		addResources(own, sidecars)
+		addResources(own, of(&c.Resources))
+		maxResources(first, own)
 	}
-	add(sum, sidecars)
-	raise(sum, first)
+	addResources(sum, sidecars)
+	maxResources(sum, first)
 	if spec.Resources != nil {
 		for name, quantity := range of(spec.Resources) { // any order: each resource is overwritten independently
 			sum[name] = quantity
 		}
 	}
-	add(sum, spec.Overhead)
+	addResources(sum, spec.Overhead)
 	return sum
 }

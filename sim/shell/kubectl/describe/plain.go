@@ -16,23 +16,23 @@ import (
 	"ksim/sim/api"
 )
 
-func (p *page) configMap(c *corev1.ConfigMap) {
-	p.head(c)
-	p.put(0, "\nData\n====\n")
+func (p *describer) configMap(c *corev1.ConfigMap) {
+	p.header(c)
+	p.printf(0, "\nData\n====\n")
 	for _, key := range slices.Sorted(maps.Keys(c.Data)) {
-		p.put(0, "%s:\n----\n%s\n\n", key, c.Data[key])
+		p.printf(0, "%s:\n----\n%s\n\n", key, c.Data[key])
 	}
-	p.put(0, "\nBinaryData\n====\n")
+	p.printf(0, "\nBinaryData\n====\n")
 	for _, key := range slices.Sorted(maps.Keys(c.BinaryData)) {
-		p.put(0, "%s: %d bytes\n", key, len(c.BinaryData[key]))
+		p.printf(0, "%s: %d bytes\n", key, len(c.BinaryData[key]))
 	}
-	p.put(0, "\n")
+	p.printf(0, "\n")
 	p.events(c)
 }
 
-func (p *page) secret(s *corev1.Secret) {
-	p.head(s)
-	p.put(0, "\nType:\t%s\n\nData\n====\n", s.Type)
+func (p *describer) secret(s *corev1.Secret) {
+	p.header(s)
+	p.printf(0, "\nType:\t%s\n\nData\n====\n", s.Type)
 	for _, key := range slices.Sorted(maps.Keys(s.Data)) {
 		if key == corev1.ServiceAccountTokenKey && s.Type == corev1.SecretTypeServiceAccountToken {
 			p.field(0, key, string(s.Data[key]))
@@ -42,30 +42,30 @@ func (p *page) secret(s *corev1.Secret) {
 	}
 }
 
-func (p *page) namespace(n *corev1.Namespace) error {
+func (p *describer) namespace(n *corev1.Namespace) error {
 	p.field(0, "Name", n.Name)
-	p.marks(n)
+	p.labelsAndAnnotations(n)
 	p.field(0, "Status", n.Status.Phase)
 	if len(n.Status.Conditions) > 0 {
-		p.put(0, "Conditions:\n  Type\tStatus\tLastTransitionTime\tReason\tMessage\n"+
+		p.printf(0, "Conditions:\n  Type\tStatus\tLastTransitionTime\tReason\tMessage\n"+
 			"  ----\t------\t------------------\t------\t-------\n")
 	}
 	for _, c := range n.Status.Conditions {
-		p.put(1, "%s\t%s\t%s\t%s\t%s\n", c.Type, c.Status, date(c.LastTransitionTime), c.Reason, c.Message)
+		p.printf(1, "%s\t%s\t%s\t%s\t%s\n", c.Type, c.Status, formatDate(c.LastTransitionTime), c.Reason, c.Message)
 	}
 	quotas, err := p.Search(api.ResourceQuotas, n.Name, nil, nil)
 	if err != nil {
 		return err
 	}
 	if len(quotas) == 0 {
-		p.put(0, "\nNo resource quota.\n")
+		p.printf(0, "\nNo resource quota.\n")
 	} else {
-		p.put(0, "\nResource Quotas\n")
+		p.printf(0, "\nResource Quotas\n")
 	}
 	for _, obj := range quotas {
 		q := obj.(*corev1.ResourceQuota)
 		p.field(1, "Name", q.Name)
-		p.put(1, "Resource\tUsed\tHard\n  --------\t---\t---\n")
+		p.printf(1, "Resource\tUsed\tHard\n  --------\t---\t---\n")
 		p.quotaRows(1, q)
 	}
 	ranges, err := p.Search(api.LimitRanges, n.Name, nil, nil)
@@ -73,10 +73,10 @@ func (p *page) namespace(n *corev1.Namespace) error {
 		return err
 	}
 	if len(ranges) == 0 {
-		p.put(0, "\nNo LimitRange resource.\n")
+		p.printf(0, "\nNo LimitRange resource.\n")
 		return nil
 	}
-	p.put(0, "\nResource Limits\n "+limitHead+" "+limitLine)
+	p.printf(0, "\nResource Limits\n "+limitRangeHeader+" "+limitRangeUnderline)
 	for _, obj := range ranges {
 		p.limits(" ", obj.(*corev1.LimitRange))
 	}
@@ -84,18 +84,18 @@ func (p *page) namespace(n *corev1.Namespace) error {
 }
 
 const (
-	limitHead = "Type\tResource\tMin\tMax\tDefault Request\tDefault Limit\tMax Limit/Request Ratio\n"
-	limitLine = "----\t--------\t---\t---\t---------------\t-------------\t-----------------------\n"
+	limitRangeHeader    = "Type\tResource\tMin\tMax\tDefault Request\tDefault Limit\tMax Limit/Request Ratio\n"
+	limitRangeUnderline = "----\t--------\t---\t---\t---------------\t-------------\t-----------------------\n"
 )
 
-func (p *page) quotaRows(level int, q *corev1.ResourceQuota) {
+func (p *describer) quotaRows(level int, q *corev1.ResourceQuota) {
 	for _, name := range slices.Sorted(maps.Keys(q.Status.Hard)) {
 		hard, used := q.Status.Hard[name], q.Status.Used[name]
-		p.put(level, "%s\t%s\t%s\n", name, used.String(), hard.String())
+		p.printf(level, "%s\t%s\t%s\n", name, used.String(), hard.String())
 	}
 }
 
-func (p *page) quota(q *corev1.ResourceQuota) {
+func (p *describer) quota(q *corev1.ResourceQuota) {
 	p.field(0, "Name", q.Name)
 	p.field(0, "Namespace", q.Namespace)
 	var scopes []string
@@ -106,40 +106,40 @@ func (p *page) quota(q *corev1.ResourceQuota) {
 	if scopes != nil {
 		p.field(0, "Scopes", strings.Join(scopes, ", "))
 	}
-	p.put(0, "Resource\tUsed\tHard\n--------\t----\t----\n")
+	p.printf(0, "Resource\tUsed\tHard\n--------\t----\t----\n")
 	p.quotaRows(0, q)
 }
 
-func (p *page) limitRange(l *corev1.LimitRange) {
+func (p *describer) limitRange(l *corev1.LimitRange) {
 	p.field(0, "Name", l.Name)
 	p.field(0, "Namespace", l.Namespace)
-	p.put(0, limitHead+limitLine)
+	p.printf(0, limitRangeHeader+limitRangeUnderline)
 	p.limits("", l)
 }
 
-func (p *page) limits(indent string, l *corev1.LimitRange) {
+func (p *describer) limits(indent string, l *corev1.LimitRange) {
 	for _, item := range l.Spec.Limits {
 		columns := [...]corev1.ResourceList{item.Min, item.Max, item.DefaultRequest, item.Default, item.MaxLimitRequestRatio}
 		all := corev1.ResourceList{}
 		for _, list := range columns {
-			add(all, list)
+			addResources(all, list)
 		}
 		for _, name := range slices.Sorted(maps.Keys(all)) {
-			p.put(0, "%s%s\t%s", indent, item.Type, name)
+			p.printf(0, "%s%s\t%s", indent, item.Type, name)
 			for _, list := range columns {
 				cell := "-"
 				if quantity, ok := list[name]; ok {
 					cell = quantity.String()
 				}
-				p.put(0, "\t%s", cell)
+				p.printf(0, "\t%s", cell)
 			}
-			p.put(0, "\n")
+			p.printf(0, "\n")
 		}
 	}
 }
 
-func (p *page) serviceAccount(s *corev1.ServiceAccount) {
-	p.head(s)
+func (p *describer) serviceAccount(s *corev1.ServiceAccount) {
+	p.header(s)
 	var pull, own []string
 	for _, r := range s.ImagePullSecrets {
 		pull = append(pull, r.Name)
@@ -155,7 +155,7 @@ func (p *page) serviceAccount(s *corev1.ServiceAccount) {
 	p.events(s)
 }
 
-func (p *page) budget(b *policyv1.PodDisruptionBudget) {
+func (p *describer) podDisruptionBudget(b *policyv1.PodDisruptionBudget) {
 	p.field(0, "Name", b.Name)
 	p.field(0, "Namespace", b.Namespace)
 	if b.Spec.MinAvailable != nil {
@@ -168,7 +168,7 @@ func (p *page) budget(b *policyv1.PodDisruptionBudget) {
 	} else {
 		p.field(0, "Selector", metav1.FormatLabelSelector(b.Spec.Selector))
 	}
-	p.put(0, "Status:\n")
+	p.printf(0, "Status:\n")
 	p.field(2, "Allowed disruptions", b.Status.DisruptionsAllowed)
 	p.field(2, "Current", b.Status.CurrentHealthy)
 	p.field(2, "Desired", b.Status.DesiredHealthy)
@@ -176,20 +176,20 @@ func (p *page) budget(b *policyv1.PodDisruptionBudget) {
 	p.events(b)
 }
 
-func (p *page) priorityClass(c *schedulingv1.PriorityClass) {
+func (p *describer) priorityClass(c *schedulingv1.PriorityClass) {
 	p.field(0, "Name", c.Name)
 	p.field(0, "Value", c.Value)
 	p.field(0, "GlobalDefault", c.GlobalDefault)
-	set(p, "PreemptionPolicy", c.PreemptionPolicy)
+	fieldIfSet(p, "PreemptionPolicy", c.PreemptionPolicy)
 	p.field(0, "Description", c.Description)
 	p.field(0, "Annotations", labels.FormatLabels(c.Annotations))
 	p.events(c)
 }
 
-func (p *page) role(obj api.Object, rules []rbacv1.PolicyRule) {
+func (p *describer) role(obj api.Object, rules []rbacv1.PolicyRule) {
 	p.field(0, "Name", obj.GetName())
-	p.marks(obj)
-	p.put(0, "PolicyRule:\n  Resources\tNon-Resource URLs\tResource Names\tVerbs\n"+
+	p.labelsAndAnnotations(obj)
+	p.printf(0, "PolicyRule:\n  Resources\tNon-Resource URLs\tResource Names\tVerbs\n"+
 		"  ---------\t-----------------\t--------------\t-----\n")
 	var rows []string
 	for _, r := range rules {
@@ -205,7 +205,7 @@ func (p *page) role(obj api.Object, rules []rbacv1.PolicyRule) {
 	}
 	slices.Sort(rows)
 	for _, row := range rows {
-		p.put(1, "%s\n", row)
+		p.printf(1, "%s\n", row)
 	}
 }
 
@@ -222,14 +222,14 @@ func ResourceWithGroup(resource, group string) string {
 	return plain
 }
 
-func (p *page) binding(obj api.Object, ref rbacv1.RoleRef, subjects []rbacv1.Subject) {
+func (p *describer) roleBinding(obj api.Object, ref rbacv1.RoleRef, subjects []rbacv1.Subject) {
 	p.field(0, "Name", obj.GetName())
-	p.marks(obj)
-	p.put(0, "Role:\n")
+	p.labelsAndAnnotations(obj)
+	p.printf(0, "Role:\n")
 	p.field(1, "Kind", ref.Kind)
 	p.field(1, "Name", ref.Name)
-	p.put(0, "Subjects:\n  Kind\tName\tNamespace\n  ----\t----\t---------\n")
+	p.printf(0, "Subjects:\n  Kind\tName\tNamespace\n  ----\t----\t---------\n")
 	for _, s := range subjects {
-		p.put(1, "%s\t%s\t%s\n", s.Kind, s.Name, s.Namespace)
+		p.printf(1, "%s\t%s\t%s\n", s.Kind, s.Name, s.Namespace)
 	}
 }

@@ -10,10 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-func (p *page) pod(pod *corev1.Pod) {
+func (p *describer) pod(pod *corev1.Pod) {
 	p.field(0, "Name", pod.Name)
 	p.field(0, "Namespace", pod.Namespace)
-	set(p, "Priority", pod.Spec.Priority)
+	fieldIfSet(p, "Priority", pod.Spec.Priority)
 	if pod.Spec.PriorityClassName != "" {
 		p.field(0, "Priority Class Name", pod.Spec.PriorityClassName)
 	}
@@ -29,9 +29,9 @@ func (p *page) pod(pod *corev1.Pod) {
 		p.field(0, "Node", pod.Spec.NodeName+"/"+pod.Status.HostIP)
 	}
 	if pod.Status.StartTime != nil {
-		p.field(0, "Start Time", date(*pod.Status.StartTime))
+		p.field(0, "Start Time", formatDate(*pod.Status.StartTime))
 	}
-	p.marks(pod)
+	p.labelsAndAnnotations(pod)
 	p.podStatus(pod)
 	if len(pod.Spec.InitContainers) > 0 {
 		p.containers("Init Containers", pod.Spec.InitContainers, pod)
@@ -57,11 +57,11 @@ func (p *page) pod(pod *corev1.Pod) {
 	}
 }
 
-func (p *page) podStatus(pod *corev1.Pod) {
+func (p *describer) podStatus(pod *corev1.Pod) {
 	ended := pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 	if pod.DeletionTimestamp != nil && (!ended || p.Minor < 31) {
-		p.field(0, "Status", "Terminating (lasts "+p.since(*pod.DeletionTimestamp)+")")
-		p.put(0, "Termination Grace Period:\t%ds\n", *pod.DeletionGracePeriodSeconds)
+		p.field(0, "Status", "Terminating (lasts "+p.age(*pod.DeletionTimestamp)+")")
+		p.printf(0, "Termination Grace Period:\t%ds\n", *pod.DeletionGracePeriodSeconds)
 	} else {
 		p.field(0, "Status", pod.Status.Phase)
 	}
@@ -78,24 +78,24 @@ func (p *page) podStatus(pod *corev1.Pod) {
 	if len(pod.Status.PodIPs) == 0 {
 		p.field(0, "IPs", "<none>")
 	} else {
-		p.put(0, "IPs:\n")
+		p.printf(0, "IPs:\n")
 		for _, ip := range pod.Status.PodIPs {
 			p.field(1, "IP", ip.IP)
 		}
 	}
-	p.controller(pod)
+	p.controlledBy(pod)
 	if pod.Status.NominatedNodeName != "" {
 		p.field(0, "NominatedNodeName", pod.Status.NominatedNodeName)
 	}
 	if pod.Spec.Resources != nil {
-		p.put(0, "Resources:\n")
+		p.printf(0, "Resources:\n")
 		p.resources(1, pod.Spec.Resources)
 	}
 }
 
-func (p *page) podConditions(pod *corev1.Pod) {
+func (p *describer) podConditions(pod *corev1.Pod) {
 	if len(pod.Spec.ReadinessGates) > 0 {
-		p.put(0, "Readiness Gates:\n  Type\tStatus\n")
+		p.printf(0, "Readiness Gates:\n  Type\tStatus\n")
 		for _, gate := range pod.Spec.ReadinessGates {
 			status := "<none>"
 			for _, c := range pod.Status.Conditions {
@@ -103,13 +103,13 @@ func (p *page) podConditions(pod *corev1.Pod) {
 					status = string(c.Status)
 				}
 			}
-			p.put(1, "%s \t%s \n", gate.ConditionType, status)
+			p.printf(1, "%s \t%s \n", gate.ConditionType, status)
 		}
 	}
 	if len(pod.Status.Conditions) > 0 {
-		p.put(0, "Conditions:\n  Type\tStatus\n")
+		p.printf(0, "Conditions:\n  Type\tStatus\n")
 		for _, c := range pod.Status.Conditions {
-			p.put(1, "%s \t%s \n", c.Type, c.Status)
+			p.printf(1, "%s \t%s \n", c.Type, c.Status)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func qosClass(pod *corev1.Pod) corev1.PodQOSClass {
 }
 
 // placement writes a pod's node selectors, tolerations and topology spread constraints.
-func (p *page) placement(spec *corev1.PodSpec, indent string) {
+func (p *describer) placement(spec *corev1.PodSpec, indent string) {
 	p.labels(indent+"Node-Selectors", spec.NodeSelector)
 	tolerations := slices.Clone(spec.Tolerations)
 	slices.SortStableFunc(tolerations, func(a, b corev1.Toleration) int { return strings.Compare(a.Key, b.Key) })
@@ -133,7 +133,7 @@ func (p *page) placement(spec *corev1.PodSpec, indent string) {
 	}
 	p.multiline(indent+"Tolerations", lines)
 	if indent == "" {
-		p.spread(spec.TopologySpreadConstraints, indent)
+		p.topologySpread(spec.TopologySpreadConstraints, indent)
 	}
 }
 
@@ -154,7 +154,7 @@ func tolerationText(t *corev1.Toleration) string {
 	return text
 }
 
-func (p *page) spread(constraints []corev1.TopologySpreadConstraint, indent string) {
+func (p *describer) topologySpread(constraints []corev1.TopologySpreadConstraint, indent string) {
 	if len(constraints) == 0 {
 		return
 	}
@@ -174,10 +174,10 @@ func (p *page) spread(constraints []corev1.TopologySpreadConstraint, indent stri
 }
 
 // podTemplate writes the Pod Template section of a workload.
-func (p *page) template(t *corev1.PodTemplateSpec) {
-	p.put(0, "Pod Template:\n")
+func (p *describer) podTemplate(t *corev1.PodTemplateSpec) {
+	p.printf(0, "Pod Template:\n")
 	if t == nil {
-		p.put(1, "<unset>")
+		p.printf(1, "<unset>")
 		return
 	}
 	p.labels("  Labels", t.Labels)
@@ -192,7 +192,7 @@ func (p *page) template(t *corev1.PodTemplateSpec) {
 	}
 	p.containers("Containers", t.Spec.Containers, nil)
 	p.volumes(t.Spec.Volumes, "  ")
-	p.spread(t.Spec.TopologySpreadConstraints, "  ")
+	p.topologySpread(t.Spec.TopologySpreadConstraints, "  ")
 	if t.Spec.PriorityClassName != "" {
 		p.field(1, "Priority Class Name", t.Spec.PriorityClassName)
 	}

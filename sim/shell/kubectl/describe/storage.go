@@ -10,7 +10,7 @@ import (
 	"ksim/sim/api"
 )
 
-func modes(list []corev1.PersistentVolumeAccessMode) string {
+func formatAccessModes(list []corev1.PersistentVolumeAccessMode) string {
 	short := strings.NewReplacer("ReadWriteOncePod", "RWOP", "ReadWriteOnce", "RWO", "ReadOnlyMany", "ROX",
 		"ReadWriteMany", "RWX")
 	var texts []string
@@ -20,16 +20,16 @@ func modes(list []corev1.PersistentVolumeAccessMode) string {
 	return strings.Join(texts, ",")
 }
 
-func (p *page) phase(obj api.Object, phase any) {
+func (p *describer) phase(obj api.Object, phase any) {
 	if gone := obj.GetDeletionTimestamp(); gone != nil {
-		phase = "Terminating (lasts " + p.since(*gone) + ")"
+		phase = "Terminating (lasts " + p.age(*gone) + ")"
 	}
 	p.field(0, "Status", phase)
 }
 
-func (p *page) persistentVolume(v *corev1.PersistentVolume) {
+func (p *describer) persistentVolume(v *corev1.PersistentVolume) {
 	p.field(0, "Name", v.Name)
-	p.marks(v)
+	p.labelsAndAnnotations(v)
 	p.field(0, "Finalizers", v.Finalizers)
 	p.field(0, "StorageClass", api.ClassOfVolume(v))
 	p.phase(v, v.Status.Phase)
@@ -39,41 +39,41 @@ func (p *page) persistentVolume(v *corev1.PersistentVolume) {
 	}
 	p.field(0, "Claim", claim)
 	p.field(0, "Reclaim Policy", v.Spec.PersistentVolumeReclaimPolicy)
-	p.field(0, "Access Modes", modes(v.Spec.AccessModes))
-	set(p, "VolumeMode", v.Spec.VolumeMode)
+	p.field(0, "Access Modes", formatAccessModes(v.Spec.AccessModes))
+	fieldIfSet(p, "VolumeMode", v.Spec.VolumeMode)
 	storage := v.Spec.Capacity[corev1.ResourceStorage]
 	p.field(0, "Capacity", storage.String())
 	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
 		p.field(0, "Node Affinity", "<none>")
 	} else {
-		p.put(0, "Node Affinity:\t\n")
-		p.terms(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
+		p.printf(0, "Node Affinity:\t\n")
+		p.nodeSelectorTerms(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
 	}
 	p.field(0, "Message", v.Status.Message)
-	p.put(0, "Source:\n")
+	p.printf(0, "Source:\n")
 	switch s := &v.Spec.PersistentVolumeSource; {
 	case s.HostPath != nil:
 		p.hostPath(s.HostPath)
 	case s.NFS != nil:
 		p.nfs(s.NFS)
 	case s.Local != nil:
-		p.put(2, "Type:\tLocalVolume (a persistent volume backed by local storage on a node)\n")
+		p.printf(2, "Type:\tLocalVolume (a persistent volume backed by local storage on a node)\n")
 		p.field(2, "Path", s.Local.Path)
 	case s.CSI != nil:
-		p.put(2, "Type:\tCSI (a Container Storage Interface (CSI) volume source)\n")
+		p.printf(2, "Type:\tCSI (a Container Storage Interface (CSI) volume source)\n")
 		p.field(2, "Driver", s.CSI.Driver)
 		p.field(2, "FSType", s.CSI.FSType)
 		p.field(2, "VolumeHandle", s.CSI.VolumeHandle)
 		p.field(2, "ReadOnly", s.CSI.ReadOnly)
 		p.field(2, "VolumeAttributes", orNone(labels.Set(s.CSI.VolumeAttributes).String()))
 	default:
-		p.put(1, "<unknown>\n")
+		p.printf(1, "<unknown>\n")
 	}
 	p.events(v)
 }
 
-func (p *page) terms(terms []corev1.NodeSelectorTerm) {
-	p.put(1, "Required Terms:\t\n")
+func (p *describer) nodeSelectorTerms(terms []corev1.NodeSelectorTerm) {
+	p.printf(1, "Required Terms:\t\n")
 	for i, term := range terms {
 		var lines []string
 		for _, e := range term.MatchExpressions {
@@ -86,14 +86,14 @@ func (p *page) terms(terms []corev1.NodeSelectorTerm) {
 		if lines == nil {
 			lines = []string{"<none>"}
 		}
-		p.put(2, "Term %d:\t%s\n", i, lines[0])
+		p.printf(2, "Term %d:\t%s\n", i, lines[0])
 		for _, line := range lines[1:] {
-			p.put(2, "\t%s\n", line)
+			p.printf(2, "\t%s\n", line)
 		}
 	}
 }
 
-func (p *page) claim(c *corev1.PersistentVolumeClaim) error {
+func (p *describer) persistentVolumeClaim(c *corev1.PersistentVolumeClaim) error {
 	pods, err := p.Search(api.Pods, c.Namespace, nil, nil)
 	if err != nil {
 		return err
@@ -103,16 +103,16 @@ func (p *page) claim(c *corev1.PersistentVolumeClaim) error {
 	p.field(0, "StorageClass", api.ClassNameOf(c))
 	p.phase(c, c.Status.Phase)
 	p.field(0, "Volume", c.Spec.VolumeName)
-	p.marks(c)
+	p.labelsAndAnnotations(c)
 	p.field(0, "Finalizers", c.Finalizers)
 	capacity, access := "", ""
 	if c.Spec.VolumeName != "" {
 		storage := c.Status.Capacity[corev1.ResourceStorage]
-		capacity, access = storage.String(), modes(c.Status.AccessModes)
+		capacity, access = storage.String(), formatAccessModes(c.Status.AccessModes)
 	}
 	p.field(0, "Capacity", capacity)
 	p.field(0, "Access Modes", access)
-	set(p, "VolumeMode", c.Spec.VolumeMode)
+	fieldIfSet(p, "VolumeMode", c.Spec.VolumeMode)
 	var users []string
 	for _, obj := range pods {
 		for _, v := range obj.(*corev1.Pod).Spec.Volumes {
@@ -126,7 +126,7 @@ func (p *page) claim(c *corev1.PersistentVolumeClaim) error {
 	return nil
 }
 
-func (p *page) storageClass(c *storagev1.StorageClass) {
+func (p *describer) storageClass(c *storagev1.StorageClass) {
 	p.field(0, "Name", c.Name)
 	standard := "No"
 	if c.Annotations["storageclass.kubernetes.io/is-default-class"] == "true" {
@@ -138,15 +138,15 @@ func (p *page) storageClass(c *storagev1.StorageClass) {
 	p.field(0, "Parameters", labels.FormatLabels(c.Parameters))
 	expands := "<unset>"
 	if c.AllowVolumeExpansion != nil {
-		expands = yes(*c.AllowVolumeExpansion)
+		expands = formatBool(*c.AllowVolumeExpansion)
 	}
 	p.field(0, "AllowVolumeExpansion", expands)
 	if len(c.MountOptions) == 0 {
 		p.field(0, "MountOptions", "<none>")
 	} else {
-		p.put(0, "MountOptions:\n  %s\n", strings.Join(c.MountOptions, "\n  "))
+		p.printf(0, "MountOptions:\n  %s\n", strings.Join(c.MountOptions, "\n  "))
 	}
-	set(p, "ReclaimPolicy", c.ReclaimPolicy)
-	set(p, "VolumeBindingMode", c.VolumeBindingMode)
+	fieldIfSet(p, "ReclaimPolicy", c.ReclaimPolicy)
+	fieldIfSet(p, "VolumeBindingMode", c.VolumeBindingMode)
 	p.events(c)
 }

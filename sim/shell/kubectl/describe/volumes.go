@@ -9,24 +9,24 @@ import (
 
 // Models the sources of volumes (describeVolumes); cloud provider volumes are shown only by their field name.
 
-func (p *page) volumes(list []corev1.Volume, indent string) {
+func (p *describer) volumes(list []corev1.Volume, indent string) {
 	if len(list) == 0 {
-		p.put(0, "%sVolumes:\t<none>\n", indent)
+		p.printf(0, "%sVolumes:\t<none>\n", indent)
 		return
 	}
-	p.put(0, "%sVolumes:\n", indent)
+	p.printf(0, "%sVolumes:\n", indent)
 	for i := range list {
 		if indent != "" {
-			p.put(1, " %s:\n", list[i].Name)
+			p.printf(1, " %s:\n", list[i].Name)
 		} else {
-			p.put(1, "%s:\n", list[i].Name)
+			p.printf(1, "%s:\n", list[i].Name)
 		}
 		p.volume(&list[i].VolumeSource)
 	}
 }
 
-func (p *page) volume(v *corev1.VolumeSource) {
-	kind := func(name, what string) { p.put(2, "Type:\t%s (%s)\n", name, what) }
+func (p *describer) volume(v *corev1.VolumeSource) {
+	kind := func(name, what string) { p.printf(2, "Type:\t%s (%s)\n", name, what) }
 	switch {
 	case v.HostPath != nil:
 		p.hostPath(v.HostPath)
@@ -54,13 +54,13 @@ func (p *page) volume(v *corev1.VolumeSource) {
 		p.nfs(v.NFS)
 	case v.DownwardAPI != nil:
 		kind("DownwardAPI", "a volume populated by information about the pod")
-		p.put(2, "Items:\n")
+		p.printf(2, "Items:\n")
 		for _, item := range v.DownwardAPI.Items {
 			if item.FieldRef != nil {
-				p.put(3, "%s -> %s\n", item.FieldRef.FieldPath, item.Path)
+				p.printf(3, "%s -> %s\n", item.FieldRef.FieldPath, item.Path)
 			}
 			if item.ResourceFieldRef != nil {
-				p.put(3, "%s -> %s\n", item.ResourceFieldRef.Resource, item.Path)
+				p.printf(3, "%s -> %s\n", item.ResourceFieldRef.Resource, item.Path)
 			}
 		}
 	case v.Projected != nil:
@@ -71,8 +71,8 @@ func (p *page) volume(v *corev1.VolumeSource) {
 	}
 }
 
-func (p *page) hostPath(v *corev1.HostPathVolumeSource) {
-	p.put(2, "Type:\tHostPath (bare host directory volume)\n")
+func (p *describer) hostPath(v *corev1.HostPathVolumeSource) {
+	p.printf(2, "Type:\tHostPath (bare host directory volume)\n")
 	p.field(2, "Path", v.Path)
 	if v.Type == nil {
 		p.field(2, "HostPathType", "<none>")
@@ -81,14 +81,14 @@ func (p *page) hostPath(v *corev1.HostPathVolumeSource) {
 	}
 }
 
-func (p *page) nfs(v *corev1.NFSVolumeSource) {
-	p.put(2, "Type:\tNFS (an NFS mount that lasts the lifetime of a pod)\n")
+func (p *describer) nfs(v *corev1.NFSVolumeSource) {
+	p.printf(2, "Type:\tNFS (an NFS mount that lasts the lifetime of a pod)\n")
 	p.field(2, "Server", v.Server)
 	p.field(2, "Path", v.Path)
 	p.field(2, "ReadOnly", v.ReadOnly)
 }
 
-func (p *page) projections(sources []corev1.VolumeProjection) {
+func (p *describer) projections(sources []corev1.VolumeProjection) {
 	for _, s := range sources {
 		switch {
 		case s.Secret != nil:
@@ -106,7 +106,7 @@ func (p *page) projections(sources []corev1.VolumeProjection) {
 }
 
 // otherVolume writes the JSON field name of a volume source that has no describer of its own.
-func (p *page) otherVolume(v *corev1.VolumeSource) {
+func (p *describer) otherVolume(v *corev1.VolumeSource) {
 	fields := reflect.ValueOf(*v)
 	for i := range fields.NumField() {
 		if f := fields.Field(i); f.Kind() == reflect.Pointer && !f.IsNil() {
@@ -115,5 +115,5 @@ func (p *page) otherVolume(v *corev1.VolumeSource) {
 			return
 		}
 	}
-	p.put(1, "<unknown>\n")
+	p.printf(1, "<unknown>\n")
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // podCounts summarizes the phases of a controller's pods, like kubectl's getPodStatusForController.
-func (p *page) podCounts(owner api.Object, selector labels.Selector) (string, error) {
+func (p *describer) podCounts(owner api.Object, selector labels.Selector) (string, error) {
 	pods, err := p.Search(api.Pods, owner.GetNamespace(), selector, nil)
 	if err != nil {
 		return "", err
@@ -44,31 +44,31 @@ func selectorOf(s *metav1.LabelSelector) labels.Selector {
 // condition is a status condition of a workload, independent of its API type.
 type condition struct{ kind, status, reason string }
 
-func (p *page) conditions(list []condition) {
+func (p *describer) conditions(list []condition) {
 	if len(list) == 0 {
 		return
 	}
-	p.put(0, "Conditions:\n  Type\tStatus\tReason\n  ----\t------\t------\n")
+	p.printf(0, "Conditions:\n  Type\tStatus\tReason\n  ----\t------\t------\n")
 	for _, c := range list {
-		p.put(1, "%s \t%s\t%s\n", c.kind, c.status, c.reason)
+		p.printf(1, "%s \t%s\t%s\n", c.kind, c.status, c.reason)
 	}
 }
 
-func (p *page) deployment(d *appsv1.Deployment) error {
+func (p *describer) deployment(d *appsv1.Deployment) error {
 	p.field(0, "Name", d.Name)
 	p.field(0, "Namespace", d.Namespace)
-	p.field(0, "CreationTimestamp", date(d.CreationTimestamp))
-	p.marks(d)
+	p.field(0, "CreationTimestamp", formatDate(d.CreationTimestamp))
+	p.labelsAndAnnotations(d)
 	p.field(0, "Selector", selectorOf(d.Spec.Selector))
 	s := &d.Status
-	p.put(0, "Replicas:\t%d desired | %d updated | %d total | %d available | %d unavailable\n",
+	p.printf(0, "Replicas:\t%d desired | %d updated | %d total | %d available | %d unavailable\n",
 		ptr.Deref(d.Spec.Replicas, 0), s.UpdatedReplicas, s.Replicas, s.AvailableReplicas, s.UnavailableReplicas)
 	p.field(0, "StrategyType", d.Spec.Strategy.Type)
 	p.field(0, "MinReadySeconds", d.Spec.MinReadySeconds)
 	if r := d.Spec.Strategy.RollingUpdate; r != nil {
-		p.put(0, "RollingUpdateStrategy:\t%s max unavailable, %s max surge\n", r.MaxUnavailable, r.MaxSurge)
+		p.printf(0, "RollingUpdateStrategy:\t%s max unavailable, %s max surge\n", r.MaxUnavailable, r.MaxSurge)
 	}
-	p.template(&d.Spec.Template)
+	p.podTemplate(&d.Spec.Template)
 	var list []condition
 	for _, c := range s.Conditions {
 		list = append(list, condition{string(c.Type), string(c.Status), c.Reason})
@@ -82,7 +82,7 @@ func (p *page) deployment(d *appsv1.Deployment) error {
 }
 
 // replicaSets writes a Deployment's old ReplicaSets and the new one, which matches its current template.
-func (p *page) replicaSets(d *appsv1.Deployment) error {
+func (p *describer) replicaSets(d *appsv1.Deployment) error {
 	sets, err := p.Search(api.ReplicaSets, d.Namespace, selectorOf(d.Spec.Selector), nil)
 	if err != nil {
 		return nil // kubectl omits these lines on error
@@ -120,7 +120,7 @@ func sameTemplate(a, b *corev1.PodTemplateSpec) bool {
 	return equality.Semantic.DeepEqual(x, y)
 }
 
-func (p *page) replicaSet(s *appsv1.ReplicaSet) error {
+func (p *describer) replicaSet(s *appsv1.ReplicaSet) error {
 	counts, err := p.podCounts(s, selectorOf(s.Spec.Selector))
 	if err != nil {
 		counts = "error in fetching pods: " + err.Error()
@@ -128,11 +128,11 @@ func (p *page) replicaSet(s *appsv1.ReplicaSet) error {
 	p.field(0, "Name", s.Name)
 	p.field(0, "Namespace", s.Namespace)
 	p.field(0, "Selector", metav1.FormatLabelSelector(s.Spec.Selector))
-	p.marks(s)
-	p.controller(s)
-	p.put(0, "Replicas:\t%d current / %d desired\n", s.Status.Replicas, ptr.Deref(s.Spec.Replicas, 0))
+	p.labelsAndAnnotations(s)
+	p.controlledBy(s)
+	p.printf(0, "Replicas:\t%d current / %d desired\n", s.Status.Replicas, ptr.Deref(s.Spec.Replicas, 0))
 	p.field(0, "Pods Status", counts)
-	p.template(&s.Spec.Template)
+	p.podTemplate(&s.Spec.Template)
 	var list []condition
 	for _, c := range s.Status.Conditions {
 		list = append(list, condition{string(c.Type), string(c.Status), c.Reason})
@@ -142,7 +142,7 @@ func (p *page) replicaSet(s *appsv1.ReplicaSet) error {
 	return nil
 }
 
-func (p *page) replicationController(c *corev1.ReplicationController) error {
+func (p *describer) replicationController(c *corev1.ReplicationController) error {
 	counts, err := p.podCounts(c, labels.SelectorFromSet(c.Spec.Selector))
 	if err != nil {
 		return err
@@ -150,15 +150,15 @@ func (p *page) replicationController(c *corev1.ReplicationController) error {
 	p.field(0, "Name", c.Name)
 	p.field(0, "Namespace", c.Namespace)
 	p.field(0, "Selector", labels.FormatLabels(c.Spec.Selector))
-	p.marks(c)
-	p.put(0, "Replicas:\t%d current / %d desired\n", c.Status.Replicas, ptr.Deref(c.Spec.Replicas, 0))
+	p.labelsAndAnnotations(c)
+	p.printf(0, "Replicas:\t%d current / %d desired\n", c.Status.Replicas, ptr.Deref(c.Spec.Replicas, 0))
 	p.field(0, "Pods Status", counts)
-	p.template(c.Spec.Template)
+	p.podTemplate(c.Spec.Template)
 	p.events(c)
 	return nil
 }
 
-func (p *page) statefulSet(s *appsv1.StatefulSet) error {
+func (p *describer) statefulSet(s *appsv1.StatefulSet) error {
 	selector := selectorOf(s.Spec.Selector)
 	counts, err := p.podCounts(s, selector)
 	if err != nil {
@@ -166,10 +166,10 @@ func (p *page) statefulSet(s *appsv1.StatefulSet) error {
 	}
 	p.field(0, "Name", s.Name)
 	p.field(0, "Namespace", s.Namespace)
-	p.field(0, "CreationTimestamp", date(s.CreationTimestamp))
+	p.field(0, "CreationTimestamp", formatDate(s.CreationTimestamp))
 	p.field(0, "Selector", selector)
-	p.marks(s)
-	p.put(0, "Replicas:\t%d desired | %d total\n", ptr.Deref(s.Spec.Replicas, 0), s.Status.Replicas)
+	p.labelsAndAnnotations(s)
+	p.printf(0, "Replicas:\t%d desired | %d total\n", ptr.Deref(s.Spec.Replicas, 0), s.Status.Replicas)
 	p.field(0, "Update Strategy", s.Spec.UpdateStrategy.Type)
 	if r := s.Spec.UpdateStrategy.RollingUpdate; r != nil && r.Partition != nil {
 		p.field(1, "Partition", *r.Partition)
@@ -178,18 +178,18 @@ func (p *page) statefulSet(s *appsv1.StatefulSet) error {
 		}
 	}
 	p.field(0, "Pods Status", counts)
-	p.template(&s.Spec.Template)
+	p.podTemplate(&s.Spec.Template)
 	p.claimTemplates(s.Spec.VolumeClaimTemplates)
 	p.events(s)
 	return nil
 }
 
-func (p *page) claimTemplates(list []corev1.PersistentVolumeClaim) {
+func (p *describer) claimTemplates(list []corev1.PersistentVolumeClaim) {
 	if len(list) == 0 {
 		p.field(0, "Volume Claims", "<none>")
 		return
 	}
-	p.put(0, "Volume Claims:\n")
+	p.printf(0, "Volume Claims:\n")
 	for i := range list {
 		c := &list[i]
 		p.field(1, "Name", c.Name)
@@ -205,7 +205,7 @@ func (p *page) claimTemplates(list []corev1.PersistentVolumeClaim) {
 	}
 }
 
-func (p *page) daemonSet(d *appsv1.DaemonSet) error {
+func (p *describer) daemonSet(d *appsv1.DaemonSet) error {
 	selector := selectorOf(d.Spec.Selector)
 	counts, err := p.podCounts(d, selector)
 	if err != nil {
@@ -215,57 +215,57 @@ func (p *page) daemonSet(d *appsv1.DaemonSet) error {
 	p.field(0, "Namespace", d.Namespace)
 	p.field(0, "Selector", selector)
 	p.field(0, "Node-Selector", labels.FormatLabels(d.Spec.Template.Spec.NodeSelector))
-	p.marks(d)
-	p.put(0, "Desired Number of Nodes Scheduled: %d\n", d.Status.DesiredNumberScheduled)
-	p.put(0, "Current Number of Nodes Scheduled: %d\n", d.Status.CurrentNumberScheduled)
-	p.put(0, "Number of Nodes Scheduled with Up-to-date Pods: %d\n", d.Status.UpdatedNumberScheduled)
-	p.put(0, "Number of Nodes Scheduled with Available Pods: %d\n", d.Status.NumberAvailable)
-	p.put(0, "Number of Nodes Misscheduled: %d\n", d.Status.NumberMisscheduled)
+	p.labelsAndAnnotations(d)
+	p.printf(0, "Desired Number of Nodes Scheduled: %d\n", d.Status.DesiredNumberScheduled)
+	p.printf(0, "Current Number of Nodes Scheduled: %d\n", d.Status.CurrentNumberScheduled)
+	p.printf(0, "Number of Nodes Scheduled with Up-to-date Pods: %d\n", d.Status.UpdatedNumberScheduled)
+	p.printf(0, "Number of Nodes Scheduled with Available Pods: %d\n", d.Status.NumberAvailable)
+	p.printf(0, "Number of Nodes Misscheduled: %d\n", d.Status.NumberMisscheduled)
 	p.field(0, "Pods Status", counts)
-	p.template(&d.Spec.Template)
+	p.podTemplate(&d.Spec.Template)
 	p.events(d)
 	return nil
 }
 
-func (p *page) job(j *batchv1.Job) {
+func (p *describer) job(j *batchv1.Job) {
 	p.field(0, "Name", j.Name)
 	p.field(0, "Namespace", j.Namespace)
 	p.field(0, "Selector", selectorOf(j.Spec.Selector))
-	p.marks(j)
-	p.controller(j)
-	set(p, "Parallelism", j.Spec.Parallelism)
-	unset(p, "Completions", j.Spec.Completions)
-	set(p, "Completion Mode", j.Spec.CompletionMode)
-	set(p, "Suspend", j.Spec.Suspend)
-	set(p, "Backoff Limit", j.Spec.BackoffLimit)
-	set(p, "TTL Seconds After Finished", j.Spec.TTLSecondsAfterFinished)
+	p.labelsAndAnnotations(j)
+	p.controlledBy(j)
+	fieldIfSet(p, "Parallelism", j.Spec.Parallelism)
+	fieldOrUnset(p, "Completions", j.Spec.Completions)
+	fieldIfSet(p, "Completion Mode", j.Spec.CompletionMode)
+	fieldIfSet(p, "Suspend", j.Spec.Suspend)
+	fieldIfSet(p, "Backoff Limit", j.Spec.BackoffLimit)
+	fieldIfSet(p, "TTL Seconds After Finished", j.Spec.TTLSecondsAfterFinished)
 	s := &j.Status
 	if s.StartTime != nil {
-		p.field(0, "Start Time", date(*s.StartTime))
+		p.field(0, "Start Time", formatDate(*s.StartTime))
 	}
 	if s.CompletionTime != nil {
-		p.field(0, "Completed At", date(*s.CompletionTime))
+		p.field(0, "Completed At", formatDate(*s.CompletionTime))
 	}
 	if s.StartTime != nil && s.CompletionTime != nil {
 		p.field(0, "Duration", duration.HumanDuration(s.CompletionTime.Sub(s.StartTime.Time)))
 	}
 	if j.Spec.ActiveDeadlineSeconds != nil {
-		p.put(0, "Active Deadline Seconds:\t%ds\n", *j.Spec.ActiveDeadlineSeconds)
+		p.printf(0, "Active Deadline Seconds:\t%ds\n", *j.Spec.ActiveDeadlineSeconds)
 	}
 	ready := ""
 	if s.Ready != nil {
 		ready = fmt.Sprintf(" (%d Ready)", *s.Ready)
 	}
-	p.put(0, "Pods Statuses:\t%d Active%s / %d Succeeded / %d Failed\n", s.Active, ready, s.Succeeded, s.Failed)
+	p.printf(0, "Pods Statuses:\t%d Active%s / %d Succeeded / %d Failed\n", s.Active, ready, s.Succeeded, s.Failed)
 	if j.Spec.CompletionMode != nil && *j.Spec.CompletionMode == batchv1.IndexedCompletion {
-		p.field(0, "Completed Indexes", indexes(s.CompletedIndexes))
+		p.field(0, "Completed Indexes", truncateIndexes(s.CompletedIndexes))
 	}
-	p.template(&j.Spec.Template)
+	p.podTemplate(&j.Spec.Template)
 	p.events(j)
 }
 
 // truncateIndexes truncates a long list of indexes at the first comma after 50 characters.
-func indexes(text string) string {
+func truncateIndexes(text string) string {
 	const soft = 50
 	if len(text) > soft {
 		if at := strings.IndexByte(text[soft:], ','); at >= 0 {
@@ -275,22 +275,22 @@ func indexes(text string) string {
 	return orNone(text)
 }
 
-func (p *page) cronJob(c *batchv1.CronJob) {
-	p.head(c)
+func (p *describer) cronJob(c *batchv1.CronJob) {
+	p.header(c)
 	p.field(0, "Schedule", c.Spec.Schedule)
 	p.field(0, "Concurrency Policy", c.Spec.ConcurrencyPolicy)
 	suspend := "<unset>"
 	if c.Spec.Suspend != nil {
-		suspend = yes(*c.Spec.Suspend)
+		suspend = formatBool(*c.Spec.Suspend)
 	}
 	p.field(0, "Suspend", suspend)
-	unset(p, "Time Zone", c.Spec.TimeZone)
-	unset(p, "Successful Job History Limit", c.Spec.SuccessfulJobsHistoryLimit)
-	unset(p, "Failed Job History Limit", c.Spec.FailedJobsHistoryLimit)
+	fieldOrUnset(p, "Time Zone", c.Spec.TimeZone)
+	fieldOrUnset(p, "Successful Job History Limit", c.Spec.SuccessfulJobsHistoryLimit)
+	fieldOrUnset(p, "Failed Job History Limit", c.Spec.FailedJobsHistoryLimit)
 	if c.Spec.StartingDeadlineSeconds == nil {
 		p.field(0, "Starting Deadline Seconds", "<unset>")
 	} else {
-		p.put(0, "Starting Deadline Seconds:\t%ds\n", *c.Spec.StartingDeadlineSeconds)
+		p.printf(0, "Starting Deadline Seconds:\t%ds\n", *c.Spec.StartingDeadlineSeconds)
 	}
 	spec := &c.Spec.JobTemplate.Spec
 	if spec.Selector == nil {
@@ -298,15 +298,15 @@ func (p *page) cronJob(c *batchv1.CronJob) {
 	} else {
 		p.field(0, "Selector", selectorOf(spec.Selector))
 	}
-	unset(p, "Parallelism", spec.Parallelism)
-	unset(p, "Completions", spec.Completions)
+	fieldOrUnset(p, "Parallelism", spec.Parallelism)
+	fieldOrUnset(p, "Completions", spec.Completions)
 	if spec.ActiveDeadlineSeconds != nil {
-		p.put(0, "Active Deadline Seconds:\t%ds\n", *spec.ActiveDeadlineSeconds)
+		p.printf(0, "Active Deadline Seconds:\t%ds\n", *spec.ActiveDeadlineSeconds)
 	}
-	p.template(&spec.Template)
+	p.podTemplate(&spec.Template)
 	last, active := "<unset>", []string{}
 	if c.Status.LastScheduleTime != nil {
-		last = date(*c.Status.LastScheduleTime)
+		last = formatDate(*c.Status.LastScheduleTime)
 	}
 	for _, job := range c.Status.Active {
 		active = append(active, job.Name)

@@ -16,20 +16,20 @@ import (
 // Custom explains a custom resource, or its field at path, using the CRD's schema. The fields apiVersion, kind and
 // metadata are explained as for built-in types. It returns an error if the field does not exist.
 func (e *Explanation) Custom(root *crd.Schema, path []string) error {
-	w := e.To
+	w := e.Out
 	common := &metav1.PartialObjectMetadata{}
 	if len(path) > 0 && slices.Contains([]string{"apiVersion", "kind", "metadata"}, path[0]) {
 		return e.Field(common, path)
 	}
-	writeHead(w, e.GVK)
+	writeHeader(w, e.GVK)
 	at := root
 	for i, name := range path {
-		at = itemOf(at).Properties[name]
+		at = elementSchema(at).Properties[name]
 		if at == nil {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
 		}
 		if i == len(path)-1 {
-			writeField(w, name, customType(at), values(at.Enum))
+			writeField(w, name, schemaTypeName(at), formatEnum(at.Enum))
 		}
 	}
 	description := at.Description
@@ -39,9 +39,9 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrap(76, description)))
 	var list strings.Builder
 	if len(path) == 0 {
-		at = withCommon(root)
+		at = withCommonFields(root)
 	}
-	writeSchema(&list, itemOf(at), 1, e.Recursive)
+	writeSchema(&list, elementSchema(at), 1, e.Recursive)
 	if list.Len() > 0 {
 		fmt.Fprintf(w, "FIELDS:\n%s", list.String())
 	}
@@ -51,7 +51,7 @@ func (e *Explanation) Custom(root *crd.Schema, path []string) error {
 
 // withCommonFields returns a copy of the schema with apiVersion, kind and metadata added, as the API server publishes
 // it.
-func withCommon(root *crd.Schema) *crd.Schema {
+func withCommonFields(root *crd.Schema) *crd.Schema {
 	full := *root
 	full.Properties = maps.Clone(root.Properties)
 	if full.Properties == nil {
@@ -66,7 +66,7 @@ func withCommon(root *crd.Schema) *crd.Schema {
 }
 
 // elementSchema returns the schema of the innermost elements of a list or map, or s itself for any other type.
-func itemOf(s *crd.Schema) *crd.Schema {
+func elementSchema(s *crd.Schema) *crd.Schema {
 	for {
 		switch {
 		case s.Items != nil:
@@ -79,19 +79,19 @@ func itemOf(s *crd.Schema) *crd.Schema {
 	}
 }
 
-func customType(s *crd.Schema) string {
+func schemaTypeName(s *crd.Schema) string {
 	switch {
 	case s.Items != nil:
-		return "[]" + customType(s.Items)
+		return "[]" + schemaTypeName(s.Items)
 	case s.AdditionalProperties != nil && s.AdditionalProperties.Schema != nil:
-		return "map[string]" + customType(s.AdditionalProperties.Schema)
+		return "map[string]" + schemaTypeName(s.AdditionalProperties.Schema)
 	case s.Type == "" || s.Type == "object":
 		return "Object"
 	}
 	return s.Type
 }
 
-func values(enum []any) []string {
+func formatEnum(enum []any) []string {
 	var texts []string
 	for _, value := range enum {
 		if value == "" {
@@ -105,10 +105,10 @@ func values(enum []any) []string {
 func writeSchema(w io.Writer, s *crd.Schema, level int, recursive bool) {
 	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
 		inner := s.Properties[name]
-		writeLine(w, level, Field{Name: name, Required: slices.Contains(s.Required, name), Values: values(inner.Enum)},
-			customType(inner))
+		writeLine(w, level, Field{Name: name, Required: slices.Contains(s.Required, name), Values: formatEnum(inner.Enum)},
+			schemaTypeName(inner))
 		if recursive {
-			writeSchema(w, itemOf(inner), level+1, true)
+			writeSchema(w, elementSchema(inner), level+1, true)
 			continue
 		}
 		text := inner.Description

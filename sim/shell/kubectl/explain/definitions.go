@@ -15,18 +15,18 @@ import (
 // from the comments in k8s.io/api.
 
 //go:embed definitions.json
-var written []byte
+var definitionsJSON []byte
 
 // definition is the OpenAPI metadata of one struct type in k8s.io/api.
 type definition struct {
-	Required []string           `json:"required"`
-	Allowed  map[string]allowed `json:"allowed"`
+	Required []string            `json:"required"`
+	Allowed  map[string]enumInfo `json:"allowed"`
 }
 
 // enumInfo holds a field's allowed values and the text about them that is appended to its description.
-type allowed struct {
-	Values []string `json:"values"`
-	Means  string   `json:"means"`
+type enumInfo struct {
+	Values      []string `json:"values"`
+	Description string   `json:"means"`
 }
 
 // Definitions holds the OpenAPI metadata of all API types, keyed by package path and Go type name.
@@ -35,34 +35,34 @@ type Definitions map[string]definition
 // ReadDefinitions parses the embedded definitions. Callers should cache the result.
 func ReadDefinitions() Definitions {
 	var all Definitions
-	err := json.Unmarshal(written, &all)
+	err := json.Unmarshal(definitionsJSON, &all)
 	sim.Assert(err == nil, "the definitions are as tools/upstream wrote them: %v", err)
 	return all
 }
 
 // lookup returns the definition of t. known is false if t is not from k8s.io/api.
-func (d Definitions) of(t reflect.Type) (def definition, known bool) {
+func (d Definitions) lookup(t reflect.Type) (def definition, known bool) {
 	path, ours := strings.CutPrefix(t.PkgPath(), "k8s.io/api/")
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
 
 // firstMinorWithEnums is the first minor release whose API server publishes enum values (OpenAPIEnums, beta).
-const enumsFrom = 24
+const firstMinorWithEnums = 24
 
 // Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given minor
 // release.
 func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 	list, docs := fieldsOf(t), docOf(t)
-	def, known := d.of(t)
+	def, known := d.lookup(t)
 	for i := range list {
 		f := &list[i]
 		f.Description = docs[f.Name]
 		if known {
 			f.Required = slices.Contains(def.Required, f.Name)
 		}
-		if a, found := def.Allowed[f.Name]; found && minor >= enumsFrom {
+		if a, found := def.Allowed[f.Name]; found && minor >= firstMinorWithEnums {
 			f.Values = a.Values
-			f.Description = strings.TrimSpace(f.Description + "\n\n" + a.Means)
+			f.Description = strings.TrimSpace(f.Description + "\n\n" + a.Description)
 		}
 	}
 	return list

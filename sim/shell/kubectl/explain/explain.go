@@ -22,7 +22,7 @@ type documented interface{ SwaggerDoc() map[string]string }
 
 // Explanation holds the options of one kubectl explain invocation.
 type Explanation struct {
-	To        io.Writer
+	Out       io.Writer
 	GVK       schema.GroupVersionKind
 	Recursive bool // list nested fields recursively, without descriptions
 	Minor     int  // the API server's minor version
@@ -30,12 +30,12 @@ type Explanation struct {
 
 // Field explains the type of object, or its field at path. It returns an error if the field does not exist.
 func (e *Explanation) Field(object any, path []string) error {
-	w, all := e.To, ReadDefinitions()
-	writeHead(w, e.GVK)
+	w, all := e.Out, ReadDefinitions()
+	writeHeader(w, e.GVK)
 	t := reflect.TypeOf(object).Elem()
 	description := docOf(t)[""] + "\n"
 	for i, name := range path {
-		list := all.Fields(element(t), e.Minor)
+		list := all.Fields(elementType(t), e.Minor)
 		at := slices.IndexFunc(list, func(f Field) bool { return f.Name == name })
 		if at < 0 {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
@@ -45,7 +45,7 @@ func (e *Explanation) Field(object any, path []string) error {
 		if i == len(path)-1 {
 			writeField(w, name, typeName(t), found.Values)
 			description = found.Description + "\n"
-			if own := docOf(element(t))[""]; own != "" {
+			if own := docOf(elementType(t))[""]; own != "" {
 				description += own + "\n"
 			}
 		}
@@ -54,9 +54,9 @@ func (e *Explanation) Field(object any, path []string) error {
 		description = "<empty>"
 	}
 	fmt.Fprintf(w, "DESCRIPTION:\n%s\n", indent(4, wrap(76, description)))
-	if list := fieldsOf(element(t)); len(list) > 0 {
+	if list := fieldsOf(elementType(t)); len(list) > 0 {
 		fmt.Fprint(w, "FIELDS:\n")
-		e.write(all, element(t), 1, nil)
+		e.writeFields(all, elementType(t), 1, nil)
 	}
 	fmt.Fprintln(w)
 	return nil
@@ -86,7 +86,7 @@ func writeLine(w io.Writer, level int, f Field, kind string) {
 	}
 }
 
-func writeHead(w io.Writer, gvk schema.GroupVersionKind) {
+func writeHeader(w io.Writer, gvk schema.GroupVersionKind) {
 	if gvk.Group != "" {
 		fmt.Fprintf(w, "GROUP:      %s\n", gvk.Group)
 	}
@@ -98,14 +98,14 @@ type Field struct {
 	Name        string // the field's JSON name
 	Type        reflect.Type
 	Tag         reflect.StructTag
-	In          reflect.Type // the struct type that declares the field
+	DeclaredIn  reflect.Type // the struct type that declares the field
 	Description string
 	Required    bool
 	Values      []string // the allowed values; empty if the field is not an enum
 }
 
 // elementType strips pointers, slices and maps from t and returns the element type.
-func element(t reflect.Type) reflect.Type {
+func elementType(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 ||
 		t.Kind() == reflect.Map {
 		t = t.Elem()
@@ -116,7 +116,7 @@ func element(t reflect.Type) reflect.Type {
 // fieldsOf returns the fields of struct type t, sorted by name. It returns nil for a type that is serialized as a
 // scalar.
 func fieldsOf(t reflect.Type) []Field {
-	if t.Kind() != reflect.Struct || simple(t) != "" {
+	if t.Kind() != reflect.Struct || scalarTypeName(t) != "" {
 		return nil
 	}
 	var list []Field
@@ -126,10 +126,10 @@ func fieldsOf(t reflect.Type) []Field {
 		switch {
 		case name == "-" || !f.IsExported():
 		case name == "":
-			list = append(list, fieldsOf(element(f.Type))...)
+			list = append(list, fieldsOf(elementType(f.Type))...)
 		default:
 			optional := strings.Contains(options, "omit") || f.Type.Kind() == reflect.Pointer
-			list = append(list, Field{Name: name, Type: f.Type, Tag: f.Tag, In: t, Required: !optional})
+			list = append(list, Field{Name: name, Type: f.Type, Tag: f.Tag, DeclaredIn: t, Required: !optional})
 		}
 	}
 	slices.SortFunc(list, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
@@ -138,7 +138,7 @@ func fieldsOf(t reflect.Type) []Field {
 
 // scalarTypeName returns the type name to show for a struct that is serialized as a single JSON value, or "" for any
 // other type.
-func simple(t reflect.Type) string {
+func scalarTypeName(t reflect.Type) string {
 	switch t.Name() {
 	case "Time", "MicroTime", "Duration":
 		return "string"
@@ -160,7 +160,7 @@ func typeName(t reflect.Type) string {
 	case reflect.Map:
 		return "map[string]" + typeName(t.Elem())
 	case reflect.Struct:
-		if name := simple(t); name != "" {
+		if name := scalarTypeName(t); name != "" {
 			return name
 		}
 		return t.Name()
@@ -181,7 +181,7 @@ func docOf(t reflect.Type) map[string]string {
 	docs := map[string]string{}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Anonymous {
-			for name, text := range docOf(element(f.Type)) { // any order: each iteration sets a different map key
+			for name, text := range docOf(elementType(f.Type)) { // any order: each iteration sets a different map key
 				docs[name] = text
 			}
 		}
@@ -195,21 +195,21 @@ func docOf(t reflect.Type) map[string]string {
 	return docs
 }
 
-func (e *Explanation) write(all Definitions, t reflect.Type, level int, above []reflect.Type) {
+func (e *Explanation) writeFields(all Definitions, t reflect.Type, level int, above []reflect.Type) {
 	if slices.Contains(above, t) {
 		return
 	}
 	for _, f := range all.Fields(t, e.Minor) {
-		writeLine(e.To, level, f, typeName(f.Type))
+		writeLine(e.Out, level, f, typeName(f.Type))
 		if e.Recursive {
-			e.write(all, element(f.Type), level+1, append(slices.Clone(above), t))
+			e.writeFields(all, elementType(f.Type), level+1, append(slices.Clone(above), t))
 			continue
 		}
 		text := f.Description
 		if text == "" {
 			text = "<no description>"
 		}
-		fmt.Fprintf(e.To, "%s\n\n", indent(2*level+2, wrap(uint(78-2*level), text)))
+		fmt.Fprintf(e.Out, "%s\n\n", indent(2*level+2, wrap(uint(78-2*level), text)))
 	}
 }
 

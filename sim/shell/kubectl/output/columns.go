@@ -18,7 +18,7 @@ import (
 // Models -o custom-columns (kubectl pkg/cmd/get/customcolumn.go, v0.36).
 
 // RelaxedJSONPath converts a path, which may omit the braces and the leading dot, to a JSONPath template.
-func Relaxed(path string) (string, error) {
+func RelaxedJSONPath(path string) (string, error) {
 	if path == "" {
 		return "", nil
 	}
@@ -32,23 +32,23 @@ func Relaxed(path string) (string, error) {
 
 // columnPrinter implements -o custom-columns, with one column per JSONPath expression.
 type columnPrinter struct {
-	headers   []string
-	paths     []*jsonpath.JSONPath
-	noHeaders bool
-	headed    bool
+	headers        []string
+	paths          []*jsonpath.JSONPath
+	noHeaders      bool
+	headersPrinted bool
 }
 
-func (f *Format) columns(name, spec string) (Printer, error) {
+func (f *Format) newColumnPrinter(name, spec string) (Printer, error) {
 	if spec == "" {
 		return nil, errors.New("custom-columns format specified but no custom columns given")
 	}
 	p := &columnPrinter{noHeaders: f.NoHeaders}
 	if name == "custom-columns-file" {
-		data, err := f.Read(spec)
+		data, err := f.ReadFile(spec)
 		if err != nil {
 			return nil, fmt.Errorf("error reading template %s, %v\n", spec, err)
 		}
-		return p, p.fromFile(string(data))
+		return p, p.parseTemplateFile(string(data))
 	}
 	for _, part := range strings.Split(spec, ",") {
 		header, path, found := strings.Cut(part, ":")
@@ -63,7 +63,7 @@ func (f *Format) columns(name, spec string) (Printer, error) {
 }
 
 // parseTemplateFile parses a custom-columns file: one line of headers followed by one line of paths.
-func (p *columnPrinter) fromFile(text string) error {
+func (p *columnPrinter) parseTemplateFile(text string) error {
 	const want = "Expected format is one line of space separated headers, one line of space separated column specs."
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	switch {
@@ -86,11 +86,11 @@ func (p *columnPrinter) fromFile(text string) error {
 }
 
 func (p *columnPrinter) add(header, path string) error {
-	template, err := Relaxed(path)
+	template, err := RelaxedJSONPath(path)
 	if err != nil {
 		return err
 	}
-	parsed, err := newPath(template)
+	parsed, err := parseJSONPath(template)
 	if err != nil {
 		return err
 	}
@@ -102,21 +102,21 @@ func (p *columnPrinter) add(header, path string) error {
 // PrintObj implements Printer.
 func (p *columnPrinter) PrintObj(obj runtime.Object, out io.Writer) error {
 	if _, tabbed := out.(*tabwriter.Writer); !tabbed {
-		w := Tabs(out)
+		w := NewTabWriter(out)
 		defer w.Flush()
 		out = w
 	}
-	if !p.noHeaders && !p.headed {
+	if !p.noHeaders && !p.headersPrinted {
 		fmt.Fprintln(out, strings.Join(p.headers, "\t"))
-		p.headed = true
+		p.headersPrinted = true
 	}
 	if !meta.IsListType(obj) {
-		return p.row(obj, out)
+		return p.printRow(obj, out)
 	}
-	return meta.EachListItem(obj, func(item runtime.Object) error { return p.row(item, out) })
+	return meta.EachListItem(obj, func(item runtime.Object) error { return p.printRow(item, out) })
 }
 
-func (p *columnPrinter) row(obj runtime.Object, out io.Writer) error {
+func (p *columnPrinter) printRow(obj runtime.Object, out io.Writer) error {
 	var content map[string]any
 	switch obj := obj.(type) {
 	case *unstructured.Unstructured:
@@ -133,7 +133,7 @@ func (p *columnPrinter) row(obj runtime.Object, out io.Writer) error {
 		var texts []string
 		for _, list := range found {
 			for _, value := range list {
-				texts = append(texts, visible.Replace(fmt.Sprint(value.Interface())))
+				texts = append(texts, controlCharEscaper.Replace(fmt.Sprint(value.Interface())))
 			}
 		}
 		if len(found) == 0 || len(found[0]) == 0 {

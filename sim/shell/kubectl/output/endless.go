@@ -13,15 +13,15 @@ import (
 // Limits on template execution. The real kubectl would run until it is killed or runs out of memory. A heuristic: the
 // values are far above what templates need.
 const (
-	mostRounds = 1_000_000
-	mostOutput = 64 << 20
+	maxIterations  = 1_000_000
+	maxOutputBytes = 64 << 20
 )
 
-var errEndless = errors.New("ended after more than 1000000 rounds or 64 MiB of output")
+var errTemplateLimit = errors.New("ended after more than 1000000 rounds or 64 MiB of output")
 
 // executeTemplate runs a Go template, counting every loop iteration and template call against maxIterations.
-func execute(text string, allowMissingKeys bool, data any, to io.Writer) error {
-	t, err := parsed(text)
+func executeTemplate(text string, allowMissingKeys bool, data any, to io.Writer) error {
+	t, err := parseTemplate(text)
 	if err != nil {
 		return err
 	}
@@ -30,17 +30,17 @@ func execute(text string, allowMissingKeys bool, data any, to io.Writer) error {
 	}
 	for _, each := range t.Templates() {
 		if each.Tree != nil {
-			count(each.Root)
-			prepend(each.Root)
+			instrumentLoops(each.Root)
+			prependCounter(each.Root)
 		}
 	}
-	return t.Execute(&limited{to: to}, data)
+	return t.Execute(&limitedWriter{out: to}, data)
 }
 
 // parseTemplate parses a Go template with kubectl's template functions.
-func parsed(text string) (*template.Template, error) {
+func parseTemplate(text string) (*template.Template, error) {
 	rounds := 0
-	return template.New("output").Funcs(writers()).Funcs(template.FuncMap{
+	return template.New("output").Funcs(limitedStringFuncs()).Funcs(template.FuncMap{
 		"exists": exists,
 		"base64decode": func(s string) (string, error) {
 			b, err := base64.StdEncoding.DecodeString(s)
@@ -51,8 +51,8 @@ func parsed(text string) (*template.Template, error) {
 		},
 		"round": func() (string, error) {
 			rounds++
-			if rounds > mostRounds {
-				return "", errEndless
+			if rounds > maxIterations {
+				return "", errTemplateLimit
 			}
 			return "", nil
 		},
@@ -61,7 +61,7 @@ func parsed(text string) (*template.Template, error) {
 
 // limitedStringFuncs returns versions of the string-producing template functions that fail after maxOutputBytes.
 // Without the limit, recursive templates could double a string on each call.
-func writers() template.FuncMap {
+func limitedStringFuncs() template.FuncMap {
 	made := 0
 	measured := func(write func(args ...any) string) func(args ...any) (string, error) {
 		return func(args ...any) (string, error) {
@@ -71,8 +71,8 @@ func writers() template.FuncMap {
 					size += len(text)
 				}
 			}
-			if made+size > mostOutput {
-				return "", errEndless
+			if made+size > maxOutputBytes {
+				return "", errTemplateLimit
 			}
 			text := write(args...)
 			made += len(text)
@@ -88,29 +88,29 @@ func writers() template.FuncMap {
 }
 
 // instrumentLoops makes every range loop under node count its iterations.
-func count(node parse.Node) {
+func instrumentLoops(node parse.Node) {
 	switch node := node.(type) {
 	case *parse.ListNode:
 		if node != nil {
 			for _, inner := range node.Nodes {
-				count(inner)
+				instrumentLoops(inner)
 			}
 		}
 	case *parse.RangeNode:
-		count(node.List)
-		count(node.ElseList)
-		prepend(node.List)
+		instrumentLoops(node.List)
+		instrumentLoops(node.ElseList)
+		prependCounter(node.List)
 	case *parse.IfNode:
-		count(node.List)
-		count(node.ElseList)
+		instrumentLoops(node.List)
+		instrumentLoops(node.ElseList)
 	case *parse.WithNode:
-		count(node.List)
-		count(node.ElseList)
+		instrumentLoops(node.List)
+		instrumentLoops(node.ElseList)
 	}
 }
 
 // prependCounter inserts a call to the iteration counter, the template function "round", at the start of list.
-func prepend(list *parse.ListNode) {
+func prependCounter(list *parse.ListNode) {
 	trees, err := parse.Parse("round", "{{round}}", "", "", map[string]any{"round": 0})
 	if err != nil || list == nil {
 		return // parsing cannot fail: the template is a valid constant
@@ -119,18 +119,18 @@ func prepend(list *parse.ListNode) {
 }
 
 // limitedWriter is an io.Writer that fails after maxOutputBytes.
-type limited struct {
-	to      io.Writer
+type limitedWriter struct {
+	out     io.Writer
 	written int
 }
 
 // Write implements io.Writer.
-func (l *limited) Write(b []byte) (int, error) {
+func (l *limitedWriter) Write(b []byte) (int, error) {
 	l.written += len(b)
-	if l.written > mostOutput {
-		return 0, errEndless
+	if l.written > maxOutputBytes {
+		return 0, errTemplateLimit
 	}
-	return l.to.Write(b)
+	return l.out.Write(b)
 }
 
 // exists reports whether item has a value at the given path of keys and indexes, like kubectl's template function of

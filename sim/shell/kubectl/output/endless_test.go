@@ -8,14 +8,14 @@ import (
 )
 
 // A template that would loop forever, or double a string on each call, fails with an error.
-func TestTemplatesEnd(t *testing.T) {
+func TestRunawayTemplatesFail(t *testing.T) {
 	for _, text := range []string{
 		`{{range 1000000000000}}{{end}}`,
 		`{{define "a"}}{{template "a" (printf "%s%s" . .)}}{{end}}{{template "a" "x"}}`,
 		`{{define "a"}}{{template "a" (print . .)}}{{end}}{{template "a" "x"}}`,
 	} {
-		assert.ErrorIs(t, execute(text, true, nil, io.Discard), errEndless, text)
+		assert.ErrorIs(t, executeTemplate(text, true, nil, io.Discard), errTemplateLimit, text)
 	}
-	assert.NoError(t, execute(`{{printf "%s %d" .name 1}}{{println}}{{print 1 "a"}}`, true, map[string]any{"name": "x"},
+	assert.NoError(t, executeTemplate(`{{printf "%s %d" .name 1}}{{println}}{{print 1 "a"}}`, true, map[string]any{"name": "x"},
 		io.Discard))
 }

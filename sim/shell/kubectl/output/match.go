@@ -11,14 +11,14 @@ import (
 // Matcher returns a function that reports whether an object has the wanted value at a JSONPath. An empty wanted matches
 // any value.
 func Matcher(path, wanted string) (func(obj map[string]any) (bool, error), error) {
-	expression, err := Relaxed(path)
+	expression, err := RelaxedJSONPath(path)
 	if err != nil {
 		return nil, err
 	}
 	if expression == "" {
 		return nil, errors.New("jsonpath expression cannot be empty")
 	}
-	printer, err := newPath(expression)
+	printer, err := parseJSONPath(expression)
 	if err != nil {
 		return nil, err
 	}

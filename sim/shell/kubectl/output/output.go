@@ -16,14 +16,16 @@ type Format struct {
 	AllowMissingKeys  bool
 	ShowManagedFields bool
 	NoHeaders         bool
-	Get               bool   // the command is kubectl get, which also supports wide and custom-columns
+	IsGet             bool   // the command is kubectl get, which also supports wide and custom-columns
 	Minor             int    // kubectl's minor version
 	Operation         string // the word printed after an object's name, such as "created"
-	Read              func(path string) ([]byte, error)
+	ReadFile          func(path string) ([]byte, error)
 }
 
 // IsTable reports whether the format is the default or wide human-readable output.
-func (f *Format) IsTable() bool { return f.Name == "" && f.Template == "" || f.Name == "wide" && f.Get }
+func (f *Format) IsTable() bool {
+	return f.Name == "" && f.Template == "" || f.Name == "wide" && f.IsGet
+}
 
 // Names returns the names of the supported output formats, sorted.
 func (f *Format) Names() []string {
@@ -32,7 +34,7 @@ func (f *Format) Names() []string {
 	if f.Minor >= 35 {
 		names = append(names, "kyaml")
 	}
-	if f.Get {
+	if f.IsGet {
 		names = append(names, "custom-columns", "custom-columns-file", "wide")
 	}
 	slices.Sort(names)
@@ -49,11 +51,11 @@ func (f *Format) Printer() (Printer, error) {
 	if f.Template != "" {
 		template = f.Template
 	}
-	printer := &whole{managed: f.ShowManagedFields}
+	printer := &objectPrinter{showManagedFields: f.ShowManagedFields}
 	name = strings.ToLower(name)
 	switch name {
 	case "jsonpath", "jsonpath-file", "jsonpath-as-json", "go-template", "go-template-file", "template", "templatefile":
-		return f.templated(name, template)
+		return f.newTemplatePrinter(name, template)
 	case "json":
 		printer.encode = writeJSON
 	case "yaml":
@@ -62,12 +64,12 @@ func (f *Format) Printer() (Printer, error) {
 		printer.encode = writeKYAML
 	case "name", "":
 		if name == "name" {
-			return &names{}, nil
+			return &namePrinter{}, nil
 		}
-		return &names{f.Operation}, nil
+		return &namePrinter{f.Operation}, nil
 	case "custom-columns", "custom-columns-file":
-		if f.Get {
-			return f.columns(name, template)
+		if f.IsGet {
+			return f.newColumnPrinter(name, template)
 		}
 	}
 	if printer.encode == nil || !slices.Contains(f.Names(), name) {
@@ -77,19 +79,19 @@ func (f *Format) Printer() (Printer, error) {
 	return printer, nil
 }
 
-func (f *Format) templated(name, template string) (Printer, error) {
+func (f *Format) newTemplatePrinter(name, template string) (Printer, error) {
 	if template == "" {
 		return nil, fmt.Errorf("template format specified but no template given")
 	}
 	if strings.HasSuffix(name, "file") {
-		data, err := f.Read(template)
+		data, err := f.ReadFile(template)
 		if err != nil {
 			return nil, fmt.Errorf("error reading --template %s, %v", template, err)
 		}
 		template = string(data)
 	}
 	if strings.HasPrefix(name, "jsonpath") {
-		path, err := newPath(template)
+		path, err := parseJSONPath(template)
 		if err != nil {
 			return nil, fmt.Errorf("error parsing jsonpath %s, %v", template, err)
 		}
@@ -97,7 +99,7 @@ func (f *Format) templated(name, template string) (Printer, error) {
 		path.EnableJSONOutput(name == "jsonpath-as-json")
 		return &pathPrinter{path, template}, nil
 	}
-	if _, err := parsed(template); err != nil {
+	if _, err := parseTemplate(template); err != nil {
 		return nil, fmt.Errorf("error parsing template %s, %v", template, err)
 	}
 	return &templatePrinter{template, f.AllowMissingKeys}, nil

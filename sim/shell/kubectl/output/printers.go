@@ -30,19 +30,19 @@ type Printer interface {
 }
 
 // NewTabWriter returns a writer that aligns tab-terminated table cells. It remembers column widths across flushes.
-func Tabs(w io.Writer) *tabwriter.Writer {
+func NewTabWriter(w io.Writer) *tabwriter.Writer {
 	return tabwriter.NewWriter(w, 6, 4, 3, ' ', tabwriter.RememberWidths)
 }
 
 // objectPrinter prints complete objects as JSON, YAML or KYAML.
-type whole struct {
-	encode  func(obj runtime.Object, w io.Writer) error
-	managed bool // include managedFields in the output
+type objectPrinter struct {
+	encode            func(obj runtime.Object, w io.Writer) error
+	showManagedFields bool // include managedFields in the output
 }
 
 // PrintObj implements Printer.
-func (p *whole) PrintObj(obj runtime.Object, w io.Writer) error {
-	if !p.managed {
+func (p *objectPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
+	if !p.showManagedFields {
 		obj = withoutManagedFields(obj)
 	}
 	return p.encode(obj, w)
@@ -89,10 +89,10 @@ func writeYAML() func(obj runtime.Object, w io.Writer) error {
 func writeKYAML(obj runtime.Object, w io.Writer) error { return (&kyaml.Encoder{}).FromObject(obj, w) }
 
 // namePrinter prints type/name, followed by the operation (such as "created") if one is set.
-type names struct{ done string }
+type namePrinter struct{ operation string }
 
 // PrintObj implements Printer.
-func (p *names) PrintObj(obj runtime.Object, w io.Writer) error {
+func (p *namePrinter) PrintObj(obj runtime.Object, w io.Writer) error {
 	if event, isEvent := obj.(*metav1.WatchEvent); isEvent {
 		obj = event.Object.Object
 	}
@@ -105,15 +105,15 @@ func (p *names) PrintObj(obj runtime.Object, w io.Writer) error {
 	}
 	name := strings.ToLower(obj.GetObjectKind().GroupVersionKind().GroupKind().String()) + "/" +
 		cmp.Or(about.GetName(), "<unknown>")
-	if p.done != "" {
-		name += " " + p.done
+	if p.operation != "" {
+		name += " " + p.operation
 	}
 	_, err = fmt.Fprintln(w, name)
 	return err
 }
 
 // toUnstructured converts an object to the map that templates and JSONPath expressions operate on.
-func content(obj runtime.Object) (map[string]any, error) {
+func toUnstructured(obj runtime.Object) (map[string]any, error) {
 	if plain, ok := obj.(runtime.Unstructured); ok {
 		return plain.UnstructuredContent(), nil
 	}
@@ -131,14 +131,14 @@ type pathPrinter struct {
 	text string
 }
 
-func newPath(text string) (*jsonpath.JSONPath, error) {
+func parseJSONPath(text string) (*jsonpath.JSONPath, error) {
 	path := jsonpath.New("out")
 	return path, path.Parse(text)
 }
 
 // PrintObj implements Printer.
 func (p *pathPrinter) PrintObj(obj runtime.Object, w io.Writer) error {
-	fields, err := content(obj)
+	fields, err := toUnstructured(obj)
 	if err != nil {
 		return err
 	}
@@ -158,14 +158,14 @@ type templatePrinter struct {
 
 // PrintObj implements Printer.
 func (p *templatePrinter) PrintObj(obj runtime.Object, w io.Writer) error {
-	fields, err := content(obj)
+	fields, err := toUnstructured(obj)
 	if err != nil {
 		return err
 	}
 	var out bytes.Buffer
-	err = execute(p.text, p.allowMissingKeys, fields, &out)
-	if errors.Is(err, errEndless) {
-		return errEndless
+	err = executeTemplate(p.text, p.allowMissingKeys, fields, &out)
+	if errors.Is(err, errTemplateLimit) {
+		return errTemplateLimit
 	}
 	_, _ = out.WriteTo(w)
 	if err != nil {

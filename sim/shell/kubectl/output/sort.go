@@ -14,12 +14,12 @@ import (
 
 // SortOrder returns the indexes of objects sorted by the field at path. The sort is stable, unlike kubectl's. It
 // returns an error if the path is invalid, no object has the field, or the field's type is not sortable.
-func Order(objects []map[string]any, path string) ([]int, error) {
-	template, err := Relaxed(path)
+func SortOrder(objects []map[string]any, path string) ([]int, error) {
+	template, err := RelaxedJSONPath(path)
 	if err != nil {
 		template = path
 	}
-	parsed, err := newPath(template)
+	parsed, err := parseJSONPath(template)
 	if err != nil {
 		return nil, fmt.Errorf("sorting error: %v", err)
 	}
@@ -40,15 +40,15 @@ func Order(objects []map[string]any, path string) ([]int, error) {
 	if len(objects) > 0 && !found {
 		return nil, fmt.Errorf("couldn't find any field with path %q in the list of objects", template)
 	}
-	var wrong error
+	var sortErr error
 	slices.SortStableFunc(order, func(a, b int) int {
 		c, err := compare(values[a], values[b])
 		if err != nil {
-			wrong = fmt.Errorf("Field %s in %T is an unsortable type: %s, err: %v", template, objects, values[a].Kind(), err)
+			sortErr = fmt.Errorf("Field %s in %T is an unsortable type: %s, err: %v", template, objects, values[a].Kind(), err)
 		}
 		return c
 	})
-	return order, wrong
+	return order, sortErr
 }
 
 // compare orders two field values. A missing value sorts first.
@@ -71,7 +71,7 @@ func compare(a, b reflect.Value) (int, error) {
 	case reflect.Float64:
 		return cmp.Compare(a.Float(), b.Float()), nil
 	case reflect.String:
-		return compareTexts(a.String(), b.String()), nil
+		return compareStrings(a.String(), b.String()), nil
 	}
 	return 0, fmt.Errorf("unsortable type: %v", a.Type())
 }
@@ -84,7 +84,7 @@ func boolInt(b bool) int {
 }
 
 // compareStrings compares two strings numerically if both are resource quantities, and lexically otherwise.
-func compareTexts(a, b string) int {
+func compareStrings(a, b string) int {
 	x, errX := resource.ParseQuantity(a)
 	y, errY := resource.ParseQuantity(b)
 	if errX != nil || errY != nil {

@@ -18,14 +18,14 @@ import (
 // Table prints server-side tables of one kind, with the headers only once. Its exported fields correspond to flags of
 // kubectl get.
 type Table struct {
-	Kind          schema.GroupKind // prefixed to each name if WithKind is set
-	WithKind      bool
-	WithNamespace bool
-	NoHeaders     bool
-	Wide          bool
-	ShowLabels    bool
-	Labels        []string // label keys to show as extra columns
-	headed        bool
+	Kind           schema.GroupKind // prefixed to each name if WithKind is set
+	WithKind       bool
+	WithNamespace  bool
+	NoHeaders      bool
+	Wide           bool
+	ShowLabels     bool
+	Labels         []string // label keys to show as extra columns
+	headersPrinted bool
 }
 
 // PrintObj implements Printer. obj is a *metav1.Table, or a watch event that contains one.
@@ -35,22 +35,22 @@ func (t *Table) PrintObj(obj runtime.Object, w io.Writer) error {
 		event, obj = fmt.Sprintf("%-8s", e.Type), e.Object.Object
 	}
 	table := obj.(*metav1.Table)
-	if !t.NoHeaders && !t.headed && len(table.Rows) > 0 {
-		t.headed = true
-		t.line(w, t.headers(table.ColumnDefinitions, event != ""))
+	if !t.NoHeaders && !t.headersPrinted && len(table.Rows) > 0 {
+		t.headersPrinted = true
+		t.printCells(w, t.headers(table.ColumnDefinitions, event != ""))
 	}
 	for i := range table.Rows {
-		if err := t.row(w, table.ColumnDefinitions, &table.Rows[i], event); err != nil {
+		if err := t.printRow(w, table.ColumnDefinitions, &table.Rows[i], event); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *Table) line(w io.Writer, cells []string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
+func (t *Table) printCells(w io.Writer, cells []string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
 
 // showsColumn reports whether a column is printed. Low-priority columns appear only with -o wide.
-func (t *Table) shows(c *metav1.TableColumnDefinition) bool { return t.Wide || c.Priority == 0 }
+func (t *Table) showsColumn(c *metav1.TableColumnDefinition) bool { return t.Wide || c.Priority == 0 }
 
 func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (cells []string) {
 	if events {
@@ -60,7 +60,7 @@ func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (ce
 		cells = append(cells, "NAMESPACE")
 	}
 	for i := range columns {
-		if t.shows(&columns[i]) {
+		if t.showsColumn(&columns[i]) {
 			cells = append(cells, strings.ToUpper(columns[i].Name))
 		}
 	}
@@ -73,7 +73,7 @@ func (t *Table) headers(columns []metav1.TableColumnDefinition, events bool) (ce
 	return cells
 }
 
-func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *metav1.TableRow, event string) error {
+func (t *Table) printRow(w io.Writer, columns []metav1.TableColumnDefinition, row *metav1.TableRow, event string) error {
 	about, err := meta.Accessor(row.Object.Object)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *me
 	}
 	named := slices.IndexFunc(columns, func(c metav1.TableColumnDefinition) bool { return c.Format == "name" })
 	for i, cell := range row.Cells {
-		if !t.shows(&columns[i]) {
+		if !t.showsColumn(&columns[i]) {
 			continue
 		}
 		text := ""
@@ -97,7 +97,7 @@ func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *me
 		if i == named && t.WithKind {
 			text = strings.ToLower(t.Kind.String()) + "/" + text
 		}
-		cells = append(cells, inCell(text))
+		cells = append(cells, sanitizeCell(text))
 	}
 	for _, label := range t.Labels {
 		cells = append(cells, about.GetLabels()[label])
@@ -105,16 +105,16 @@ func (t *Table) row(w io.Writer, columns []metav1.TableColumnDefinition, row *me
 	if t.ShowLabels {
 		cells = append(cells, labels.FormatLabels(about.GetLabels()))
 	}
-	t.line(w, cells)
+	t.printCells(w, cells)
 	return nil
 }
 
 // sanitizeCell truncates text after its first line and escapes terminal control characters.
-func inCell(text string) string {
+func sanitizeCell(text string) string {
 	if end := strings.IndexAny(text, "\f\n\r"); end >= 0 {
-		return visible.Replace(text[:end]) + "..."
+		return controlCharEscaper.Replace(text[:end]) + "..."
 	}
-	return visible.Replace(text)
+	return controlCharEscaper.Replace(text)
 }
 
-var visible = strings.NewReplacer("\x1b", "^[", "\r", `\r`)
+var controlCharEscaper = strings.NewReplacer("\x1b", "^[", "\r", `\r`)

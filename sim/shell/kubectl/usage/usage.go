@@ -15,13 +15,13 @@ import (
 var (
 	// commandTree has one line per command, followed by an indented line for each of its flags.
 	//go:embed commands.txt
-	tree string
+	commandTree string
 	// helpJSON maps each command to its help text.
 	//go:embed help.json
-	help []byte
+	helpJSON []byte
 	// addedFlags lists the flags added by later releases. Each line holds the minor version, a tab and the flag.
 	//go:embed later.txt
-	later string
+	addedFlags string
 )
 
 // Command is a kubectl command or subcommand.
@@ -33,20 +33,20 @@ type Command struct {
 
 // Flag is a flag defined by a command. Global flags belong to the root command.
 type Flag struct {
-	Name    string
-	Short   string // the one-letter shorthand, if any
-	Type    string // the pflag type name, such as "stringArray"
-	Default string
-	Bare    string // the value used when the flag is given without one
+	Name         string
+	Short        string // the one-letter shorthand, if any
+	Type         string // the pflag type name, such as "stringArray"
+	Default      string
+	NoOptDefault string // the value used when the flag is given without one
 }
 
 // Commands is the list of all kubectl commands, starting with the root.
 type Commands []Command
 
 // LoadCommands parses the embedded command tree.
-func Read() Commands {
+func LoadCommands() Commands {
 	var all Commands
-	for text := tree; text != ""; {
+	for text := commandTree; text != ""; {
 		line, flags, _ := strings.Cut(text, "\n")
 		columns, end := strings.Split(line, "\t"), 0
 		for strings.HasPrefix(flags[end:], "\t") {
@@ -69,8 +69,8 @@ func (c *Command) Flags() (all []Flag) {
 
 // GainsFlag reports whether a later release, up to the given minor version, added the flag to this command or as a
 // global flag.
-func (c *Command) Gains(flag string, minor int) bool {
-	for line := range strings.Lines(later) {
+func (c *Command) GainsFlag(flag string, minor int) bool {
+	for line := range strings.Lines(addedFlags) {
 		came, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if n, _ := strconv.Atoi(came); n <= minor && (name == c.Path+" --"+flag || name == "kubectl --"+flag) {
 			return true
@@ -82,7 +82,7 @@ func (c *Command) Gains(flag string, minor int) bool {
 // Help returns what --help prints.
 func (c *Command) Help() string {
 	var texts map[string]string
-	if err := json.Unmarshal(help, &texts); err != nil {
+	if err := json.Unmarshal(helpJSON, &texts); err != nil {
 		panic(err) // cannot fail: help.json was generated from a map of this type
 	}
 	return texts[c.Path]
@@ -92,7 +92,7 @@ func (c *Command) Help() string {
 func (all Commands) Root() *Command { return &all[0] }
 
 // Subcommand returns the direct subcommand of parent with the given name or alias, or nil.
-func (all Commands) Below(parent *Command, word string) *Command {
+func (all Commands) Subcommand(parent *Command, word string) *Command {
 	i := slices.IndexFunc(all, func(c Command) bool {
 		above, name := c.split()
 		return above == parent.Path && (name == word || word != "" && slices.Contains(c.Aliases, word))
@@ -119,11 +119,11 @@ func (all Commands) Subcommands(parent *Command) []string {
 func (all Commands) Find(args []string) (command *Command, rest []string) {
 	command, rest = all.Root(), slices.Clone(args)
 	for {
-		at := all.Word(command, rest)
+		at := all.FirstOperand(command, rest)
 		if at < 0 {
 			return command, rest
 		}
-		next := all.Below(command, rest[at])
+		next := all.Subcommand(command, rest[at])
 		if next == nil {
 			return command, rest
 		}
@@ -132,7 +132,7 @@ func (all Commands) Find(args []string) (command *Command, rest []string) {
 }
 
 // FirstOperand returns the index of the first argument that is neither a flag nor a flag's value, or -1.
-func (all Commands) Word(command *Command, args []string) int {
+func (all Commands) FirstOperand(command *Command, args []string) int {
 	for i := 0; i < len(args); i++ {
 		if !strings.HasPrefix(args[i], "-") {
 			return i
@@ -148,7 +148,7 @@ func (all Commands) Word(command *Command, args []string) int {
 		if flag == nil {
 			flag = all.Root().Flag(name)
 		}
-		if flag != nil && !hasValue && flag.Bare == "" {
+		if flag != nil && !hasValue && flag.NoOptDefault == "" {
 			i++
 		}
 	}
