@@ -76,7 +76,8 @@ func ExampleController() {
 				ObjectMeta: metav1.ObjectMeta{Namespace: key.Name, Name: "welcome"},
 				Data:       map[string]string{"text": "Hello, " + key.Name},
 			})
-			if apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) { // The ConfigMap already exists, or the Namespace was deleted.
+			// The ConfigMap already exists, or the Namespace was deleted.
+			if apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) {
 				return 0, nil
 			}
 			return 0, err

@@ -186,7 +186,9 @@ func (k *Kernel) step() {
 		scope.stash = append(scope.stash, due)
 		return
 	}
-	k.cause, k.scope, k.eventName = e.cause, scope, e.name
+	k.cause = e.cause
+	k.scope = scope
+	k.eventName = e.name
 	k.steps++
 	run := e.runner
 	k.release(e)
@@ -210,7 +212,11 @@ func (k *Kernel) Close() {
 	for _, c := range k.coroutines {
 		c.stop()
 	}
-	k.coroutines, k.idle, k.queue, k.events, k.freeEvents = nil, nil, queue{}, nil, nil
+	k.coroutines = nil
+	k.idle = nil
+	k.queue = queue{}
+	k.events = nil
+	k.freeEvents = nil
 }
 
 func (k *Kernel) advance(t Time) {
@@ -228,7 +234,10 @@ func (k *Kernel) schedule(s *Scope, at Time, name string, run Runner) Timer {
 	e := k.freeEvents[last]
 	k.freeEvents = k.freeEvents[:last]
 	k.seq++
-	e.cause, e.scope, e.name, e.runner = k.cause, s, name, run
+	e.cause = k.cause
+	e.scope = s
+	e.name = name
+	e.runner = run
 	k.queue.push(queueItem{max(at, k.now), k.seq, e.index})
 	return Timer{e, e.gen}
 }

@@ -378,7 +378,8 @@ func BenchmarkEvent(b *testing.B) {
 	n := 0
 	var next func()
 	next = func() {
-		if n++; n < b.N {
+		n++
+		if n < b.N {
 			k.Root().After(time.Millisecond, "tick", next)
 		}
 	}

@@ -55,8 +55,9 @@ type Cluster struct {
 	t          testing.TB
 	server     *serve.Server
 	session    *session.Session
-	commands   chan func() (ended bool) // passes the next command to the simulation goroutine, which polls it until it has ended
-	stopped    chan struct{}            // closed when the simulation has stopped
+	// passes the next command to the simulation goroutine, which polls it until it has ended
+	commands chan func() (ended bool)
+	stopped  chan struct{} // closed when the simulation has stopped
 }
 
 // Start starts a cluster that is shut down when the test ends. If it cannot be started, the test fails immediately.

@@ -52,8 +52,9 @@ type mouse struct {
 
 // reply is a message to the page. Unset fields are unchanged.
 type reply struct {
-	Ready        bool             `json:"ready,omitempty"`  // the engine now accepts requests
-	Lines        map[int][][2]any `json:"lines,omitempty"`  // changed screen lines by row, each as a list of [tone, text] pairs
+	Ready bool `json:"ready,omitempty"` // the engine now accepts requests
+	// changed screen lines by row, each as a list of [tone, text] pairs
+	Lines        map[int][][2]any `json:"lines,omitempty"`
 	Link         string           `json:"link,omitempty"`   // link to the moment currently shown
 	SavedSession string           `json:"typed,omitempty"`  // the drill session so far, in the format that ksim grade reads
 	Grade        *grade           `json:"grade,omitempty"`  // the drill's grade, once it is available
@@ -207,7 +208,9 @@ func (e *engine) open(r request) {
 		}
 		defer s.Close()
 		c := cockpit.New(s, cockpit.OptionsFor(s, false)) // no questions here: the site's lesson pages ask them
-		e.sentLines, e.link, e.session = nil, "", s
+		e.sentLines = nil
+		e.link = ""
+		e.session = s
 		return cockpit.RunEventLoop(c, e.requests, nil, func(r request) { e.handleInput(c, r) }, func() { e.sendScreen(c) })
 	})
 	switch {
@@ -229,7 +232,8 @@ func (e *engine) handleInput(c *cockpit.Cockpit, r request) {
 	case r.Mouse != nil:
 		c.Mouse(r.Mouse.X, r.Mouse.Y, r.Mouse.Wheel)
 	default:
-		if e.handleRequest(r); r.Open != "" {
+		e.handleRequest(r)
+		if r.Open != "" {
 			c.Close()
 		}
 	}
@@ -250,14 +254,16 @@ func (e *engine) sendScreen(c *cockpit.Cockpit) {
 		now.Lines[y] = pieces
 	}
 	if link := c.Link(); c.IsIdle() && link != e.link {
-		if e.link, now.Link = link, link; e.session.Drill != nil {
+		e.link, now.Link = link, link
+		if e.session.Drill != nil {
 			now.SavedSession = string(e.session.Save())
 		}
 	}
 	if d := e.session.Drill; d != nil && d.Result != nil && d.Result != e.sentResult {
 		e.sentResult, now.Grade = d.Result, &grade{d.Result.Score, d.Result.Max}
 	}
-	if e.sentLines = lines; len(now.Lines) > 0 || now.Copied != "" || now.Link != "" || now.Grade != nil {
+	e.sentLines = lines
+	if len(now.Lines) > 0 || now.Copied != "" || now.Link != "" || now.Grade != nil {
 		post(now)
 	}
 }

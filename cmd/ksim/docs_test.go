@@ -47,7 +47,8 @@ func TestDocumentedCommandsExist(t *testing.T) {
 // splitWords returns the unquoted words of a shell command, up to the first pipe or redirection.
 func splitWords(command string) []string {
 	var words []string
-	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool { // The parser returns an error at a pipe, which is ignored.
+	// The parser returns an error at a pipe, which is ignored.
+	_ = syntax.NewParser().Words(strings.NewReader(command), func(w *syntax.Word) bool {
 		word, err := expand.Literal(nil, w)
 		words = append(words, word)
 		return err == nil
@@ -60,7 +61,8 @@ func splitWords(command string) []string {
 func assertScenarioExists(t *testing.T, command, name, document string) {
 	t.Helper()
 	ofScenarios := []string{"run", "learn", "drill", "show", "why", "shell"}
-	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") { // A name with a dot refers to the reader's own file.
+	// A name with a dot refers to the reader's own file.
+	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") {
 		return
 	}
 	from, err := scenario.Builtin(name)

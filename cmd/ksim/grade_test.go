@@ -92,7 +92,8 @@ func TestIncompleteSubmissionsAreFlagged(t *testing.T) {
 				found += line
 			}
 		}
-		if assert.Contains(t, found, want); want == "" {
+		assert.Contains(t, found, want)
+		if want == "" {
 			assert.NotContains(t, found, cutOff)
 			assert.NotContains(t, found, nothing)
 		}

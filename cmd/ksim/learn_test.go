@@ -43,7 +43,8 @@ func (l *testLearner) press(keys ...string) string {
 	}
 	for {
 		before := l.Session.Now()
-		if l.cockpit.Pass(l.screen, time.Second/30); l.Session.Now() == before {
+		l.cockpit.Pass(l.screen, time.Second/30)
+		if l.Session.Now() == before {
 			l.cockpit.Settle(l.screen)
 			return screenText(l.screen)
 		}

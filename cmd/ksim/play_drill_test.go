@@ -33,7 +33,9 @@ func newTrainee(t *testing.T, s *scenario.Scenario, student string) *trainee {
 // openDrill opens a drill in the terminal UI with the given options.
 func openDrill(t *testing.T, s *scenario.Scenario, options session.Options) *trainee {
 	t.Chdir(t.TempDir())
-	options.Seed, options.Drill, options.ScenarioName = s.DefaultSeed(), "play", s.Name
+	options.Seed = s.DefaultSeed()
+	options.Drill = "play"
+	options.ScenarioName = s.Name
 	if options.Student != "" {
 		options.Seed = drill.SeedOf(options.Student, s.Name)
 	}

@@ -23,7 +23,8 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 	thorough.Skip(t)
 	if flag.Lookup("rapid.checks").Value.String() == "100" { // -rapid.checks still has its default value
 		require.NoError(t, flag.Set("rapid.checks", "4"))
-		require.NoError(t, flag.Set("rapid.seed", "1")) // A fixed seed repeats the same keys; pass -rapid.checks=300 to try others.
+		// A fixed seed repeats the same keys; pass -rapid.checks=300 to try others.
+		require.NoError(t, flag.Set("rapid.seed", "1"))
 	}
 	t.Chdir(t.TempDir())
 	keys := []string{" ", "]", "[", ",", ".", "e", "left", "right", "end", "up", "down", "b", "enter", "enter", "s", "h",

@@ -22,7 +22,8 @@ func cmdSnapshot(ts *testscript.TestScript, _ bool, args []string) {
 			if text[0] == '{' {
 				value, err = yaml.YAMLToJSON(value)
 			}
-			if ts.Check(err); !yield(key, value) {
+			ts.Check(err)
+			if !yield(key, value) {
 				return
 			}
 		}

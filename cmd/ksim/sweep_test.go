@@ -39,7 +39,8 @@ func TestSweepShowsBenefitAndCostOfSetting(t *testing.T) {
 		return 0
 	}
 	notReady := columns[0].Figures[0].Name
-	assert.InDelta(t, 30, value(columns[1], notReady)-value(columns[0], notReady), 5, notReady) // node status is checked every 5s
+	// node status is checked every 5s
+	assert.InDelta(t, 30, value(columns[1], notReady)-value(columns[0], notReady), 5, notReady)
 	assert.Greater(t, value(columns[0], "false alarms (of 5)"), value(columns[1], "false alarms (of 5)"))
 
 	for _, shard := range []string{"1", "2"} {

@@ -195,7 +195,8 @@ func Levels() []string { return []string{"beginner", "intermediate", "advanced"}
 // IsManifest reports whether data looks like Kubernetes objects: it has an apiVersion or kind key and is not a
 // scenario.
 func IsManifest(data []byte) bool {
-	isScenario := bytes.Contains(data, []byte("ksim")) && scenarioKeyPattern.Match(data) // try the cheap substring test first, since files can be 60 MiB
+	// try the cheap substring test first, since files can be 60 MiB
+	isScenario := bytes.Contains(data, []byte("ksim")) && scenarioKeyPattern.Match(data)
 	return !isScenario && objectKeyPattern.Match(data)
 }
 
@@ -229,7 +230,9 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 	for _, m := range s.Bundle {
 		made.Run += " -f " + path.Join(ManifestDir, m.Name)
 	}
-	steps, expected, seen := []entry{made}, []entry{}, map[string]bool{}
+	steps := []entry{made}
+	expected := []entry{}
+	seen := map[string]bool{}
 	for _, o := range s.ManifestObjects() {
 		condition := readyCondition(o.Resource.Plural, o.Namespace, o.Name)
 		object := fmt.Sprintf("%s %s/%s", strings.ToLower(o.Resource.GVK.Kind), o.Namespace, o.Name)

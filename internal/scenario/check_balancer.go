@@ -17,8 +17,9 @@ import (
 
 // Limits on load balancer settings. They are ksim's own, not taken from upstream.
 const (
-	maxBalancers           = 2
-	minHealthCheckInterval = 100 * time.Millisecond // more frequent health checks would dominate the simulation's running time
+	maxBalancers = 2
+	// more frequent health checks would dominate the simulation's running time
+	minHealthCheckInterval = 100 * time.Millisecond
 )
 
 // balancerDefaults returns the defaults of a kind of load balancer, and the names of the settings that it accepts.
@@ -33,7 +34,8 @@ func balancerDefaults(kind spec.BalancerKind, in *LoadBalancer) (lb *spec.LoadBa
 	case spec.KubeVIP:
 		return &spec.LoadBalancer{Placement: spec.OnControlPlanes}, "on lease balance"
 	case spec.DNS:
-		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl" // An estimate of the default TTL of most DNS providers; not measured.
+		// An estimate of the default TTL of most DNS providers; not measured.
+		return &spec.LoadBalancer{TTL: 5 * time.Minute}, "ttl"
 	case spec.AWS: // defaults from the AWS guide "Health checks for your target groups" (2022)
 		return &spec.LoadBalancer{Check: "tcp", Inter: 30 * time.Second, Fall: 3, Rise: 3, Hairpin: spec.HairpinFails},
 			cloudSettings
@@ -67,7 +69,9 @@ func haproxyDefaults(kind spec.BalancerKind, on spec.Placement) (lb *spec.LoadBa
 		Timeout: time.Hour, Count: 1}
 	settings = "on check inter fall rise timeout nopreempt advertInt priority"
 	if kind == spec.Keepalived {
-		lb.Placement, lb.Count, settings = cmp.Or(on, spec.OnControlPlanes), maxBalancers, settings+" script"
+		lb.Placement = cmp.Or(on, spec.OnControlPlanes)
+		lb.Count = maxBalancers
+		settings = settings + " script"
 	}
 	switch {
 	case lb.Placement == spec.OnControlPlanes:
@@ -96,7 +100,9 @@ func (c *checker) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	c.checkBalancerSettings(b, kind, strings.Fields(settings))
 	c.checkBalancerValues(b)
 	lb.Kind, lb.Check = kind, cmp.Or(b.Check, lb.Check)
-	lb.Inter, lb.Fall, lb.Rise = ptr.Deref(b.Inter, lb.Inter), ptr.Deref(b.Fall, lb.Fall), ptr.Deref(b.Rise, lb.Rise)
+	lb.Inter = ptr.Deref(b.Inter, lb.Inter)
+	lb.Fall = ptr.Deref(b.Fall, lb.Fall)
+	lb.Rise = ptr.Deref(b.Rise, lb.Rise)
 	lb.Timeout, lb.NoPreempt = ptr.Deref(b.Timeout, lb.Timeout), ptr.Deref(b.Nopreempt, false)
 	lb.Count, lb.Zones = min(ptr.Deref(b.Count, lb.Count), maxBalancers), b.Zones
 	lb.TTL, lb.Hairpin = ptr.Deref(b.TTL, lb.TTL), cmp.Or(spec.Hairpin(b.Hairpin), lb.Hairpin)
@@ -194,7 +200,8 @@ func (c *checker) wholeSeconds(given *time.Duration, what string, otherwise time
 
 // checkFallAndRise rejects health check thresholds (fall and rise) below 1.
 func (c *checker) checkFallAndRise(fall, rise *int) {
-	for what, count := range map[string]*int{"fall": fall, "rise": rise} { // any order: problems are sorted before they are reported
+	// any order: problems are sorted before they are reported
+	for what, count := range map[string]*int{"fall": fall, "rise": rise} {
 		if count != nil && *count < 1 {
 			c.errorf(count, "%s: %d, want 1 or more", what, *count)
 		}
@@ -226,7 +233,8 @@ func (c *checker) checkBalancerValues(b *LoadBalancer) {
 		}
 	}
 	c.checkFallAndRise(b.Fall, b.Rise)
-	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} { // any order: problems are sorted before they are reported
+	// any order: problems are sorted before they are reported
+	for what, length := range map[string]*time.Duration{"inter": b.Inter, "timeout": b.Timeout} {
 		if length != nil && *length == 0 {
 			c.errorf(length, "%s: 0, want more than 0", what)
 		}

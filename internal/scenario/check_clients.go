@@ -10,7 +10,8 @@ func (c *checker) checkClients() {
 	text := c.Clients
 	if !strings.Contains(text, "{") {
 		data, ok := c.readTextFile(c.NodeOf(&c.Clients), text)
-		if text = string(data); !ok {
+		text = string(data)
+		if !ok {
 			return
 		}
 	}

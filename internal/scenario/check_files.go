@@ -82,7 +82,8 @@ func (s *Scenario) ReferencedFiles() []string { return s.referencedFiles }
 
 // readTextFile reads a file from the scenario's directory, and reports an error if it is an etcd snapshot.
 func (c *checker) readTextFile(at *source.Node, name string) (data []byte, ok bool) {
-	if data, ok = c.readReferencedFile(at, name); ok && dump.IsSnapshot(data) {
+	data, ok = c.readReferencedFile(at, name)
+	if ok && dump.IsSnapshot(data) {
 		c.Problems.At(at, "%q is an etcd snapshot, which can only be the state of a cluster; want cluster: {from: %s}", name,
 			name)
 		return nil, false

@@ -17,7 +17,8 @@ import (
 // checkManifests validates every manifest as the API server would, checking for unknown kinds, unknown fields and
 // invalid objects.
 func (c *checker) checkManifests() {
-	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"} // namespaces that exist in every cluster
+	// namespaces that exist in every cluster
+	namespaces := []string{"default", "kube-node-lease", "kube-public", "kube-system"}
 	var custom []*api.Resource
 	release, err := api.ParseRelease(c.Spec.Kubernetes)
 	if err != nil {
@@ -25,7 +26,8 @@ func (c *checker) checkManifests() {
 	}
 	check := func(file, name, text string, place func(int) (int, int)) {
 		c.Bundle = append(c.Bundle, Manifest{Name: name, Text: text})
-		if c.isPrevalidated() && len(c.Traffic) == 0 { // prevalidated manifests are parsed only if checkTraffic needs their Services
+		// prevalidated manifests are parsed only if checkTraffic needs their Services
+		if c.isPrevalidated() && len(c.Traffic) == 0 {
 			return
 		}
 		m := &manifestChecker{problems: &source.Problems{File: file}, warnings: &c.manifestWarnings, locate: place,
@@ -72,11 +74,12 @@ type manifestChecker struct {
 	problems      *source.Problems
 	warnings      *warningSet // collects warnings about settings that are valid but have no effect
 	release       *api.Release
-	locate        func(offset int) (line, column int) // converts an offset in text to a position in the scenario file; nil if text is a separate file
-	text          string
-	root          *source.Node // root node of the current document
-	start         int          // offset of the current document in text
-	document      string
+	// converts an offset in text to a position in the scenario file; nil if text is a separate file
+	locate   func(offset int) (line, column int)
+	text     string
+	root     *source.Node // root node of the current document
+	start    int          // offset of the current document in text
+	document string
 	// namespaces lists the namespaces that exist at the time the current document is applied.
 	namespaces *[]string
 	services   *[]*corev1.Service // the Services found so far

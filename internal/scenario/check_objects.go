@@ -98,7 +98,8 @@ func (m *manifestChecker) checkItems(raw map[string]any) {
 	}
 	for i, item := range items.Items {
 		value, ok := values[i].(map[string]any)
-		if m.root = item; !ok {
+		m.root = item
+		if !ok {
 			m.errorAtNode(item, "%s, want a Kubernetes object", item.Describe())
 			continue
 		}
@@ -263,7 +264,8 @@ func (m *manifestChecker) reportFinding(mapping *api.Mapping, f *fields.Finding)
 
 // reportUnknownKind explains why the cluster does not serve a kind and suggests alternatives.
 func (m *manifestChecker) reportUnknownKind(apiVersion, kind *source.Node) {
-	var elsewhere, kinds, siblings []string // other API versions that serve the kind; all kinds; the kinds in the requested API version
+	// other API versions that serve the kind; all kinds; the kinds in the requested API version
+	var elsewhere, kinds, siblings []string
 	for _, r := range api.Resources() {
 		versions := m.release.Versions(r)
 		if r.GVK.Kind == kind.Text {
@@ -492,7 +494,8 @@ func (m *manifestChecker) hasKnownBehavior(container *source.Node, path string) 
 func (m *manifestChecker) lookup(path string) *source.Node {
 	n := m.root
 	for _, key := range strings.Split(path, ".") {
-		if n = n.Get(key); n == nil {
+		n = n.Get(key)
+		if n == nil {
 			return nil
 		}
 	}

@@ -38,7 +38,8 @@ func (c *checker) checkPerformance(in *Cluster, s *spec.ClusterSpec) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
 	s.Fsync, s.FsyncP99 = c.checkDelay(&in.Disk.Fsync, "fsync", defaultFsync, in.Disk.P99)
-	near, far := net.P99, net.P99 // network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
+	// network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
+	near, far := net.P99, net.P99
 	if between := ptr.Deref(net.BetweenZones.P50, defaultZoneDelay); net.BetweenZones.P50 != nil && net.Latency.P50 == nil {
 		near = nil
 	} else if between == 0 || ptr.Deref(far, 0) < between { // a betweenZones of 0 means that latency also applies between zones

@@ -16,9 +16,13 @@ func (s *Scenario) WithExaminer() *Scenario {
 // Steps run until the given time, when the prompt opens; if until is 0, they are dropped.
 func (s *Scenario) Sandbox(until time.Duration) *Scenario {
 	inner := *s
-	inner.Duration, inner.Expect, inner.Questions, inner.Vary = nil, nil, nil, nil
+	inner.Duration = nil
+	inner.Expect = nil
+	inner.Questions = nil
+	inner.Vary = nil
 	inner.Lesson, inner.OpenEnded = "", true
-	if inner.Steps, inner.PromptAt = slices.Clone(s.Steps), until; until == 0 {
+	inner.Steps, inner.PromptAt = slices.Clone(s.Steps), until
+	if until == 0 {
 		inner.Steps = nil
 	}
 	return &inner

@@ -158,7 +158,9 @@ func (t *Taint) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Problems.At(n, "taints: %s, %s", n.Describe(), wanted)
 		return
 	}
-	t.Key, t.Value, t.Effect = m[1], m[2], m[3]
+	t.Key = m[1]
+	t.Value = m[2]
+	t.Effect = m[3]
 }
 
 // Schema returns the JSON Schema of a Taint.

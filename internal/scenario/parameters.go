@@ -87,7 +87,8 @@ func (c *checker) substituteParams(root *source.Node, seed *uint64) error {
 	strict := &source.Parameters{Value: value, TooLarge: tooLarge, Unknown: func(n *source.Node, at int, name string) {
 		c.Problems.AtOffset(n, at, "no parameter %q%s; params has: %s", name, source.Suggest(name, names), joinOrNone(names))
 	}}
-	lax := &source.Parameters{Value: value, TooLarge: tooLarge} // ignores unknown names, for sections where ${x} may have another meaning
+	// ignores unknown names, for sections where ${x} may have another meaning
+	lax := &source.Parameters{Value: value, TooLarge: tooLarge}
 	given := func(key, node *source.Node) {
 		node.Substitute(lax) // a parameter may refer to parameters defined above it
 		v := source.ReadValue(node)

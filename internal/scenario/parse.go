@@ -305,7 +305,8 @@ func (c *checker) lookupWorkload(name string) (hint string, known bool) {
 	if slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, plain) }) {
 		return "", true
 	}
-	if hint = source.Suggest(strings.TrimPrefix(name, "default/"), near); hint != "" {
+	hint = source.Suggest(strings.TrimPrefix(name, "default/"), near)
+	if hint != "" {
 		hint = "; did you mean " + strings.Trim(strings.TrimPrefix(hint, " (did you mean "), `"?)`) + "?"
 	}
 	return hint, false

@@ -58,7 +58,8 @@ func (in *Cluster) isCopy() bool { return in.From != "" || len(in.Dump) > 0 }
 func (in *Cluster) dumpOptions() dump.Options {
 	options := dump.Options{Release: string(in.Kubernetes)}
 	if !in.Clock.IsZero() {
-		options.Latest = in.Clock.Add(-BootLeadTimes[1]) // timestamps must precede the time at which the machines are powered on
+		// timestamps must precede the time at which the machines are powered on
+		options.Latest = in.Clock.Add(-BootLeadTimes[1])
 	}
 	return options
 }
@@ -78,7 +79,8 @@ func (c *checker) checkDump(in *Cluster, s *spec.ClusterSpec) (machines bool) {
 	case d == nil:
 		return true // suppress follow-up errors about machines
 	case d.NeedsMachines():
-		if d.FillState(s); in.Addons {
+		d.FillState(s)
+		if in.Addons {
 			c.Problems.At(place, "%s: the add-ons come from the snapshot; leave out addons", key)
 		}
 	default:
@@ -112,7 +114,8 @@ func (c *checker) readDump(in *Cluster, place *source.Node, key string) *dump.Du
 		files, complete = append(files, dump.File{Name: *name, Data: data}), complete && ok
 	}
 	if in.From != "" {
-		if read(&in.From); complete && !dump.IsSnapshot(files[0].Data) {
+		read(&in.From)
+		if complete && !dump.IsSnapshot(files[0].Data) {
 			c.Problems.At(place, "from: %q is not an etcd snapshot; want a file that etcdctl snapshot save wrote. For the "+
 				"output of kubectl get, write dump: [%s]", in.From, in.From)
 			return nil

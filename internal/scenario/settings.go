@@ -274,7 +274,8 @@ func (e *clusterEditor) suggestName(unknown string, params []string) string {
 	if field := fieldSynonyms[strings.ToLower(unknown)]; field != "" {
 		return fmt.Sprintf(didYouMean, field)
 	}
-	common := slices.Concat(params, clusterFields(), slices.Sorted(maps.Keys(flagDescriptions))) // any order: the map keys are sorted
+	// any order: the map keys are sorted
+	common := slices.Concat(params, clusterFields(), slices.Sorted(maps.Keys(flagDescriptions)))
 	for _, named := range namedSettings() {
 		common = append(common, named.name)
 	}

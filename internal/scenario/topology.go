@@ -206,7 +206,9 @@ func (c *checker) checkTopologyFile(root *source.Node) (*Topology, error) {
 	if err := c.Problems.Err(); err != nil {
 		return nil, err
 	}
-	t.Title, t.Spec, t.Value = c.Title, c.Spec, source.ReadValue(root.Get("cluster").ResolveAll()).Text
+	t.Title = c.Title
+	t.Spec = c.Spec
+	t.Value = source.ReadValue(root.Get("cluster").ResolveAll()).Text
 	return t, nil
 }
 

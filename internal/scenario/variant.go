@@ -84,8 +84,17 @@ func (s *Scenario) FormatOverrides() string {
 // about a machine that no longer exists is not an error.
 func (s *Scenario) stripForVariant() {
 	s.Title = "Changed: " + s.FormatOverrides()
-	s.Lesson, s.Claims, s.Questions, s.Notes = "", nil, nil, nil
-	s.Task, s.Hints, s.Grade, s.Harm, s.Then, s.Solutions, s.Wrong = "", nil, nil, nil, nil, nil, nil
+	s.Lesson = ""
+	s.Claims = nil
+	s.Questions = nil
+	s.Notes = nil
+	s.Task = ""
+	s.Hints = nil
+	s.Grade = nil
+	s.Harm = nil
+	s.Then = nil
+	s.Solutions = nil
+	s.Wrong = nil
 	if !s.ChecksExpectations() {
 		s.Expect = nil
 	}

@@ -164,7 +164,8 @@ func rawMessage(r *Resource, value []byte) ([]byte, error) {
 // A real API server applies defaults on every read. Values written by simulated servers are already defaulted, so the
 // codec skips that step until Admit has seen a value that lacks defaults.
 type Codec struct {
-	cache           []decodeCacheEntry     // cache indexed by revision modulo its length; a newer revision evicts an older one
+	// cache indexed by revision modulo its length; a newer revision evicts an older one
+	cache           []decodeCacheEntry
 	siblings        map[string]Stored      // the most recently decoded new pod for each generateName prefix
 	fieldIndexes    map[reflect.Type][]int // cached results of fieldsOf
 	needsDefaulting bool                   // set once etcd may hold a value that lacks its defaults

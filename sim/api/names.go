@@ -127,7 +127,8 @@ func RevisionHash(data []byte, collisionCount *int32) string {
 	hasher := fnv.New32()
 	_, _ = hasher.Write(data) // cannot fail: writing to a hash never returns an error
 	if collisionCount != nil {
-		_, _ = hasher.Write([]byte(strconv.FormatInt(int64(*collisionCount), 10))) // cannot fail: writing to a hash never returns an error
+		// cannot fail: writing to a hash never returns an error
+		_, _ = hasher.Write([]byte(strconv.FormatInt(int64(*collisionCount), 10)))
 	}
 	return SafeEncodeString(strconv.FormatUint(uint64(hasher.Sum32()), 10))
 }

@@ -229,7 +229,8 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" { // this subresource can change only the ephemeral containers
+		// this subresource can change only the ephemeral containers
+		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" {
 			list := o.Spec.EphemeralContainers
 			o.Spec = was.Spec
 			o.Labels = was.Labels
@@ -313,6 +314,7 @@ func recordStoredVersion(o *unstructured.Unstructured) {
 	}
 	if stored := d.StorageVersion(); stored != "" && !slices.Contains(d.Status.StoredVersions, stored) {
 		versions := append(d.Status.StoredVersions, stored)
-		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions") // cannot fail: crd.Parse has just parsed the status
+		// cannot fail: crd.Parse has just parsed the status
+		_ = unstructured.SetNestedStringSlice(o.Object, versions, "status", "storedVersions")
 	}
 }

@@ -91,7 +91,8 @@ func releaseOf(minor, patch int) *Release {
 
 // BugFixes records which reported upstream bugs are fixed in a release. Many of the fixes shipped in patch releases.
 type BugFixes struct {
-	CancelsToleratedEviction      bool // a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
+	// a pending eviction is canceled once the pod tolerates the remaining taints indefinitely
+	CancelsToleratedEviction      bool
 	ReadyAwaitsStartup            bool // a container without a readiness probe is not ready until it has started
 	StartupProbeSyncsPod          bool // a startup probe result takes effect immediately, not at the pod's next sync
 	JobDeadlineRequeued           bool // every Job sync, not just the first, requeues the Job for its deadline
@@ -108,13 +109,20 @@ func bugFixesOf(minor, patch int) BugFixes {
 	}
 	// The PR numbers refer to kubernetes/kubernetes. The fixed releases come from the changelogs.
 	return BugFixes{
-		CancelsToleratedEviction:      from(19, fromMinor(16, 15), fromMinor(17, 12), fromMinor(18, 9)), // fixed by Kubernetes PR 93722
-		ReadyAwaitsStartup:            from(19, fromMinor(18, 6)),                                       // fixed by Kubernetes PR 92196
-		StartupProbeSyncsPod:          from(21),                                                         // fixed by Kubernetes PR 98376
-		JobDeadlineRequeued:           from(25, fromMinor(22, 12), fromMinor(23, 9), fromMinor(24, 3)),  // fixed by Kubernetes PR 110294
-		LateFinalizersNoticed:         from(16),                                                         // fixed by Kubernetes PR 81081; release inferred from its date
-		StatefulSetHealthUsesMinReady: from(34),                                                         // fixed by Kubernetes PR 130909
-		LastEndpointRemoved:           from(28),                                                         // fixed by Kubernetes PR 116685
+		// fixed by Kubernetes PR 93722
+		CancelsToleratedEviction: from(19, fromMinor(16, 15), fromMinor(17, 12), fromMinor(18, 9)),
+		// fixed by Kubernetes PR 92196
+		ReadyAwaitsStartup: from(19, fromMinor(18, 6)),
+		// fixed by Kubernetes PR 98376
+		StartupProbeSyncsPod: from(21),
+		// fixed by Kubernetes PR 110294
+		JobDeadlineRequeued: from(25, fromMinor(22, 12), fromMinor(23, 9), fromMinor(24, 3)),
+		// fixed by Kubernetes PR 81081; release inferred from its date
+		LateFinalizersNoticed: from(16),
+		// fixed by Kubernetes PR 130909
+		StatefulSetHealthUsesMinReady: from(34),
+		// fixed by Kubernetes PR 116685
+		LastEndpointRemoved: from(28),
 	}
 }
 
@@ -171,7 +179,8 @@ var bundledImages = [...]BundledImages{
 	{"3.6.6-0", "v1.13.1", "3.10.1"}, // Kubernetes v1.35
 	{"3.6.8-0", "v1.14.2", "3.10.2"},
 	{"3.7.0-0", "v1.14.6", "3.10.2"},
-	{"3.7.0-0", "v1.14.6", "3.10.2"}, // Kubernetes v1.38: copied from v1.37; v1.38.0-alpha.2 had etcd 3.7.1 and CoreDNS v1.14.7
+	// Kubernetes v1.38: copied from v1.37; v1.38.0-alpha.2 had etcd 3.7.1 and CoreDNS v1.14.7
+	{"3.7.0-0", "v1.14.6", "3.10.2"},
 }
 
 // NodeLifecycleFacts describes how a release detects an unreachable node and handles its pods.
@@ -186,7 +195,8 @@ type NodeLifecycleFacts struct {
 	OutOfServiceTaint        bool // PodGC honors the node.kubernetes.io/out-of-service taint
 	PodGCQuarantine          bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
 	PodGCMarksFailed         bool // PodGC sets a pod's phase to Failed before deleting it
-	HandlesLateBoundPods     bool // pods bound to an already unreachable node are handled, and marking pods not ready is retried
+	// pods bound to an already unreachable node are handled, and marking pods not ready is retried
+	HandlesLateBoundPods     bool
 	NodeNotReadyPodEvents    bool // NodeNotReady Events are also emitted for the pods of an unreachable node
 	DisruptionExclusionLabel bool // the node.kubernetes.io/exclude-disruption label is honored
 	MasterNamesExcluded      bool // nodes with "master" names are excluded from their zone's health calculation
@@ -237,18 +247,21 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 
 // KubeletFacts describes the release-specific behavior of the kubelet and its heartbeats.
 type KubeletFacts struct {
-	NodeLeases                  bool          // heartbeats use a Lease; if false, they use node status updates only
-	NodeStatusReportFrequency   time.Duration // how often the kubelet posts an unchanged node status
-	HTTP2HealthCheck            bool          // clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
-	ClosesConnections           bool          // the kubelet closes its connections after two failed heartbeats
-	StartupProbes               bool
-	PodReadyToStartContainers   bool // the kubelet sets the PodReadyToStartContainers condition
-	GracefulNodeShutdown        bool // graceful node shutdown is available if configured
-	RestartAtBackoffExpiry      bool // a pod worker wakes when the restart backoff expires, not at its next resync
-	DeletedPodsAreTerminal      bool // a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
+	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
+	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
+	// clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
+	HTTP2HealthCheck          bool
+	ClosesConnections         bool // the kubelet closes its connections after two failed heartbeats
+	StartupProbes             bool
+	PodReadyToStartContainers bool // the kubelet sets the PodReadyToStartContainers condition
+	GracefulNodeShutdown      bool // graceful node shutdown is available if configured
+	RestartAtBackoffExpiry    bool // a pod worker wakes when the restart backoff expires, not at its next resync
+	// a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
+	DeletedPodsAreTerminal      bool
 	TerminalAfterContainersStop bool // a pod becomes Succeeded or Failed only once none of its containers can run
 	KilledPodsKeepStatus        bool // a pod evicted by the kubelet keeps the rest of its status
-	ProbesAddedBeforeSync       bool // the first status after a kubelet restart already reflects probes: not ready until they pass
+	// the first status after a kubelet restart already reflects probes: not ready until they pass
+	ProbesAddedBeforeSync bool
 }
 
 func kubeletFacts(minor int) KubeletFacts {

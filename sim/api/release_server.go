@@ -7,12 +7,14 @@ import (
 
 // ServerFacts describes the release-specific behavior of kube-apiserver.
 type ServerFacts struct {
-	ConsistentListFromCache           bool // lists without a resourceVersion are served from the watch cache after checking etcd's revision
+	// lists without a resourceVersion are served from the watch cache after checking etcd's revision
+	ConsistentListFromCache           bool
 	ResilientWatchCacheInitialization bool // lists return 429 while the watch cache is not ready, instead of going to etcd
 	RetryGenerateName                 bool // name generation is retried on a collision
 	LivezReadyz                       bool // /livez and /readyz are served in addition to /healthz
 	PodGeneration                     bool // pods have metadata.generation
-	EtcdTLSUsesFirstHost              bool // every etcd server's certificate must be valid for the first host in --etcd-servers
+	// every etcd server's certificate must be valid for the first host in --etcd-servers
+	EtcdTLSUsesFirstHost bool
 }
 
 func serverFacts(minor int) ServerFacts {
@@ -247,13 +249,14 @@ type WorkloadFacts struct {
 	EndpointSliceTerminating     bool // EndpointSlices include terminating pods and the serving and terminating conditions
 	EndpointSliceMirroring       bool // manually created Endpoints are mirrored to EndpointSlices
 	EndpointSliceProxying        bool // kube-proxy reads EndpointSlices
-	SlicesSkipLostNodes          bool // a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
-	EndpointsDropTerminal        bool // a terminal pod is never an endpoint, regardless of its restartPolicy
-	EndpointsTruncated           bool // an Endpoints object has at most 1000 addresses
-	EndpointsManagedByLabel      bool // the Endpoints controller labels the objects it manages
-	ProxyTerminatingEndpoints    bool // kube-proxy falls back to terminating endpoints
-	ProxyMinSyncPeriod           time.Duration
-	ProxySyncBurst               bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
+	// a pod whose Node is gone is skipped; if false, its Service's slices are not updated at all
+	SlicesSkipLostNodes       bool
+	EndpointsDropTerminal     bool // a terminal pod is never an endpoint, regardless of its restartPolicy
+	EndpointsTruncated        bool // an Endpoints object has at most 1000 addresses
+	EndpointsManagedByLabel   bool // the Endpoints controller labels the objects it manages
+	ProxyTerminatingEndpoints bool // kube-proxy falls back to terminating endpoints
+	ProxyMinSyncPeriod        time.Duration
+	ProxySyncBurst            bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
 }
 
 func workloadFacts(minor int) WorkloadFacts {
@@ -274,7 +277,8 @@ func workloadFacts(minor int) WorkloadFacts {
 		ScalingEventHasOldCount:   minor >= 25,
 		ScalingEventOldCountFirst: minor >= 32,
 		JobReplacementPolicy:      minor >= 29, // gate JobPodReplacementPolicy: beta in v1.29, GA in v1.34
-		JobFinalizers:             minor >= 25, // gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
+		// gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
+		JobFinalizers:             minor >= 25,
 		JobReadyPods:              minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
 		JobFailurePolicy:          minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
 		JobBackoffLimitPerIndex:   minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33
@@ -361,15 +365,18 @@ type VersionedFlag struct {
 // versionedFlags lists the commonly used flags that were added or removed between v1.11 and v1.37. All other flags are
 // assumed to exist in every release.
 var versionedFlags = [...]VersionedFlag{
-	{"kube-controller-manager", "pod-eviction-timeout", 0, 26},          // source: Kubernetes v1.26 and v1.27
-	{"kube-controller-manager", "enable-taint-manager", 0, 26},          // source: Kubernetes v1.26 and v1.27
-	{"kube-controller-manager", "port", 0, 23},                          // source: CHANGELOG-1.24
-	{"kube-controller-manager", "address", 0, 23},                       // source: CHANGELOG-1.24
-	{"kube-scheduler", "port", 0, 23},                                   // source: CHANGELOG-1.24
-	{"kube-scheduler", "address", 0, 23},                                // source: CHANGELOG-1.24
-	{"kube-controller-manager", "leader-elect-resource-name", 16, 0},    // likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
-	{"kube-scheduler", "leader-elect-resource-name", 16, 0},             // likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
-	{"kube-scheduler", "lock-object-name", 0, 27},                       // likewise --lock-object-namespace (v1.27, v1.28 source)
+	{"kube-controller-manager", "pod-eviction-timeout", 0, 26}, // source: Kubernetes v1.26 and v1.27
+	{"kube-controller-manager", "enable-taint-manager", 0, 26}, // source: Kubernetes v1.26 and v1.27
+	{"kube-controller-manager", "port", 0, 23},                 // source: CHANGELOG-1.24
+	{"kube-controller-manager", "address", 0, 23},              // source: CHANGELOG-1.24
+	{"kube-scheduler", "port", 0, 23},                          // source: CHANGELOG-1.24
+	{"kube-scheduler", "address", 0, 23},                       // source: CHANGELOG-1.24
+	// likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	{"kube-controller-manager", "leader-elect-resource-name", 16, 0},
+	// likewise --leader-elect-resource-namespace (v1.15, v1.16 source)
+	{"kube-scheduler", "leader-elect-resource-name", 16, 0},
+	// likewise --lock-object-namespace (v1.27, v1.28 source)
+	{"kube-scheduler", "lock-object-name", 0, 27},
 	{"kube-scheduler", "pod-max-in-unschedulable-pods-duration", 24, 0}, // source: Kubernetes v1.24
 	{"kube-apiserver", "insecure-port", 0, 23},                          // source: CHANGELOG-1.24
 	{"kube-apiserver", "insecure-bind-address", 0, 23},                  // source: CHANGELOG-1.24

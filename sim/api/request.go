@@ -71,9 +71,10 @@ type Request struct {
 	Patch     []byte
 	PatchType types.PatchType
 
-	LabelSelector        labels.Selector // nil matches every object
-	FieldSelector        fields.Selector // nil matches every object
-	ResourceVersion      string          // "" for the latest (linearizable), "0" for any (watch cache), otherwise a minimum or exact version
+	LabelSelector labels.Selector // nil matches every object
+	FieldSelector fields.Selector // nil matches every object
+	// "" for the latest (linearizable), "0" for any (watch cache), otherwise a minimum or exact version
+	ResourceVersion      string
 	ResourceVersionMatch metav1.ResourceVersionMatch
 	Limit                int64
 	Continue             string

@@ -133,7 +133,8 @@ func requireReferencedFiles(t *testing.T, c *Cluster) {
 			text, err := disk.ReadFile(path)
 			require.NoError(t, err)
 			for _, flag := range named.FindAllSubmatch(text, -1) {
-				joined := bytes.HasPrefix(flag[0], []byte("--bootstrap-kubeconfig")) // this file is removed once the node has joined
+				// this file is removed once the node has joined
+				joined := bytes.HasPrefix(flag[0], []byte("--bootstrap-kubeconfig"))
 				require.True(t, joined || disk.Exists(string(flag[1])), "%s: %s says %s", h.Name, path, flag[0])
 				found++
 			}

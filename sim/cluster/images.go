@@ -33,7 +33,8 @@ func isMissingImage(image string) bool {
 	if strings.Contains(image, "@") {
 		return false
 	}
-	if _, tag, ok := strings.Cut(image, "/kubernetes-bootcamp:"); ok { // the Kubernetes Basics tutorial updates to v10 to demonstrate a failed pull
+	// the Kubernetes Basics tutorial updates to v10 to demonstrate a failed pull
+	if _, tag, ok := strings.Cut(image, "/kubernetes-bootcamp:"); ok {
 		return tag != "v1" && tag != "v2"
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")

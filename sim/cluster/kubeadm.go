@@ -224,7 +224,8 @@ func (c *Cluster) finishCluster(admin *host) {
 		requests = append(requests, phases.CreateRequest(api.ConfigMaps, own), phases.CreateRequest(api.ConfigMaps, kubelets))
 		bootstrap, err := n.BootstrapRequests(n.NewToken(), bootstrapTokenTTL-c.spec.Age)
 		mustSucceed(err)
-		if c.spec.Age >= bootstrapTokenTTL || c.spec.Restored != nil { // the bootstrap token would already have expired and been deleted
+		// the bootstrap token would already have expired and been deleted
+		if c.spec.Age >= bootstrapTokenTTL || c.spec.Restored != nil {
 			bootstrap = bootstrap[1:]
 		}
 		for _, h := range c.coreHosts {
@@ -236,7 +237,8 @@ func (c *Cluster) finishCluster(admin *host) {
 		requests = append(requests, bootstrap...)
 	}
 	c.atFirstBoot(admin, func(i *installer) {
-		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP { // kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
+		// kube-vip cannot acquire its Lease until the admin ClusterRoleBinding exists
+		if b := c.spec.LoadBalancer; b != nil && b.Kind == spec.KubeVIP {
 			first := slices.IndexFunc(requests, func(r *api.Request) bool { return r.Resource == api.ClusterRoleBindings })
 			i.retry("https://"+c.hosts[0].Name+":6443", requests[first])
 			requests = slices.Delete(requests, first, first+1)

@@ -155,7 +155,8 @@ func (w *world) cacheOf(res *api.Resource) *objectCache {
 	list := place.cache
 	if list == nil {
 		w.cacheCount++
-		list = &objectCache{isEvents: res == api.Events, logStart: w.cacheCount << 32} // gives each cache a disjoint range of positions
+		// gives each cache a disjoint range of positions
+		list = &objectCache{isEvents: res == api.Events, logStart: w.cacheCount << 32}
 		place.cache = list
 		if w.newestStore != nil {
 			w.newestStore.Each(res.Prefix, func(kv *mvcc.KeyValue) bool {

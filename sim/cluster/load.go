@@ -30,7 +30,8 @@ func (c *Cluster) installLoad(h *host) {
 	if perPeriod == 0 {
 		return
 	}
-	config := raft.ClientConfig{KeepAliveTime: 30 * time.Second, KeepAliveTimeout: 10 * time.Second} // the same keepalive settings as an API server's etcd client
+	// the same keepalive settings as an API server's etcd client
+	config := raft.ClientConfig{KeepAliveTime: 30 * time.Second, KeepAliveTimeout: 10 * time.Second}
 	for _, member := range c.hosts {
 		if member.RunsEtcd {
 			config.Endpoints = append(config.Endpoints, member.Name+":2379")

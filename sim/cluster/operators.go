@@ -144,5 +144,6 @@ func (o *secretOperator) issue(p *sim.Proc, obj *unstructured.Unstructured) {
 		return
 	}
 	_, _ = o.writer.Do(p, &api.Request{Verb: api.Update, Resource: o.resource, Subresource: "status",
-		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: next}) // errors are ignored: the update may be forbidden or may conflict
+		// errors are ignored: the update may be forbidden or may conflict
+		Namespace: obj.GetNamespace(), Name: obj.GetName(), Object: next})
 }

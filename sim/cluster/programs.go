@@ -54,7 +54,8 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 		etcd, _, _ = strings.Cut(tag, "-")
 	}
 	if name == kubeProxyProgram {
-		if c.spec.Restored != nil { // its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
+		// its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
+		if c.spec.Restored != nil {
 			return nil
 		}
 		return c.containerizedKubeProxy(release)
@@ -74,7 +75,8 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 			return
 		}
 		h.init.Disable(kubeProxyProgram)
-		if h.init.Stop(kubeProxyProgram, func() { p.Scope().After(0, "main", main) }) != nil { // Stop fails if someone has removed the unit file
+		// Stop fails if someone has removed the unit file
+		if h.init.Stop(kubeProxyProgram, func() { p.Scope().After(0, "main", main) }) != nil {
 			main()
 		}
 	}

@@ -107,7 +107,8 @@ func TestTimelineManagerFailover(t *testing.T) {
 				r.measureFailover(hardware.Signal(sig), random, &got)
 			}
 			manager, scheduler := got.sinceExit[electedComponents[0]], got.sinceExit[electedComponents[1]]
-			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: each quantile is stored under its own name
+			// any order: each quantile is stored under its own name
+			for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} {
 				f.set(name+", "+part, manager.Quantile(q))
 				f.set(name+", last renewal, "+part, got.sinceRenewal.Quantile(q))
 				f.set(name+", scheduler, "+part, scheduler.Quantile(q))

@@ -87,7 +87,8 @@ func TestTimelineNodeDetection(t *testing.T) {
 			}
 			r.wait(random.Between(10*time.Second, 20*time.Second))
 		}
-		for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} { // any order: each quantile is stored under its own name
+		// any order: each quantile is stored under its own name
+		for part, q := range map[string]float64{"least": 0, "median": 0.5, "most": 1} {
 			f.set("Unknown after the loss, "+part, losses.Quantile(q))
 			f.set("Unknown after the last renewal, "+part, renewals.Quantile(q))
 		}

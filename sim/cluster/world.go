@@ -398,7 +398,8 @@ func (w *world) keyspaceOf(res *api.Resource) *keyspace {
 			return p
 		}
 	}
-	p := &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects} // a custom resource added to the cluster
+	// a custom resource added to the cluster
+	p := &keyspace{resource: res, prefix: []byte(res.Prefix), input: truth.OtherObjects}
 	w.keyspaces = append(w.keyspaces, p)
 	return p
 }

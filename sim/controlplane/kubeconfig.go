@@ -172,7 +172,8 @@ func (k *kubeconfig) addCredentials(found *ClientConfig) {
 			continue
 		}
 		found.Expires = CertificateExpiry(u.User.Certificate)
-		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil { // a certificate takes precedence over a token
+		// a certificate takes precedence over a token
+		if own, err := hardware.ParseCertificate(u.User.Certificate); err == nil {
 			found.User, found.Groups = own.Owner()
 		} else if len(u.User.Certificate) == 0 {
 			found.Token = u.User.Token

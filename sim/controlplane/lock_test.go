@@ -242,7 +242,8 @@ func TestLeaderWithHungRequestExitsAtRenewDeadline(t *testing.T) {
 // The 10s renew deadline starts at the first failed renewal, up to 2s after the last successful one. In v1.11 it starts
 // at the last successful one.
 func TestLeaderExitsAfterTenSecondsOfFailedRenewals(t *testing.T) {
-	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} { // any order: the runs are independent
+	// any order: the runs are independent
+	for minor, early := range map[int]time.Duration{11: 2 * time.Second, 12: 0, 36: 0} {
 		c := newElectionFixture(t, 9)
 		c.useRelease(minor)
 		p := c.startCandidate("cp-1")

@@ -312,7 +312,8 @@ func (r *Recorder) handleResult(e *pendingEvent, err error) {
 	case isStatusError(err), e.tries >= maxTriesPerEvent: // drop the Event: it was rejected or is out of retries
 	default:
 		wait := eventRetryAfter
-		if e.tries == 1 { // jitter the first retry so that clients do not all hit a recovering API server at once (tools/record recordToSink)
+		// jitter the first retry so that clients do not all hit a recovering API server at once (tools/record recordToSink)
+		if e.tries == 1 {
 			wait = r.random.Between(0, eventRetryAfter)
 		}
 		r.client.Scope().After(wait, "event", r.send)

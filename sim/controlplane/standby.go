@@ -45,7 +45,8 @@ func (s *standby) observeChange(le *LeaderElector, state *lockState) {
 	if state.writeEvent > 0 {
 		written = s.kernel.Trace().Event(state.writeEvent).T
 	}
-	fresh := state.writeEvent > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod // an older renewal may be the last one of a dead holder
+	// an older renewal may be the last one of a dead holder
+	fresh := state.writeEvent > 0 && s.kernel.Now().Sub(written) < 2*le.config.RetryPeriod
 	if holder := state.record.HolderIdentity; fresh && holder != "" && holder == le.lastRead.record.HolderIdentity {
 		s.renewalSeenAt = s.kernel.Now()
 	}

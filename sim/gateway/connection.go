@@ -59,7 +59,8 @@ func (c *Connection) AwaitGreeting() (done func()) {
 	c.awaitingGreeting = true
 	return func() {
 		c.awaitingGreeting = false
-		if c.handler != nil { // If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
+		// If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
+		if c.handler != nil {
 			c.notifyConnected(nil)
 		}
 	}

@@ -69,13 +69,14 @@ func (l *Listener) Close() {
 type Conn struct {
 	// The fields used for every packet come first, because in a large cluster a Conn is rarely in the CPU cache when a
 	// packet arrives.
-	peer             *Conn
-	net              *network
-	scope            *sim.Scope // the owner's scope
-	receiver         receiver   // handles incoming frames; nil until one is set
-	forwardTo        *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
-	lastArrival      sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
-	lastLocalArrival sim.Time   // arrival time of the last in-flight message that is delivered here rather than forwarded directly
+	peer        *Conn
+	net         *network
+	scope       *sim.Scope // the owner's scope
+	receiver    receiver   // handles incoming frames; nil until one is set
+	forwardTo   *Conn      // the connection that a proxy forwards incoming frames to; nil if not proxied
+	lastArrival sim.Time   // arrival time of the last message in flight to this end; later messages cannot overtake it
+	// arrival time of the last in-flight message that is delivered here rather than forwarded directly
+	lastLocalArrival sim.Time
 	lastReceived     sim.Time
 	latency          time.Duration // one-way latency to the peer, without jitter or faults
 	closed           bool

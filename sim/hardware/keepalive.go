@@ -38,7 +38,8 @@ func (c *Conn) Quiesce(pinger Checker) {
 // pingRTT returns the round-trip time of a ping; ok is true only if a Server is certain to answer it in time.
 func (c *Conn) pingRTT() (trip time.Duration, ok bool) {
 	trip, end, ok := c.healthyPath()
-	if !ok || max(c.net.intraZoneTail.longest(), c.net.interZoneTail.longest()) > maxSteadyLatency { // a response could be late by chance
+	// a response could be late by chance
+	if !ok || max(c.net.intraZoneTail.longest(), c.net.interZoneTail.longest()) > maxSteadyLatency {
 		return 0, false
 	}
 	_, serves := end.receiver.(*serverConn)
@@ -72,7 +73,8 @@ func (cc *clientConn) tryElidePings() bool {
 	}
 	net := cc.conn.net
 	if !cc.keepAlive.enabled {
-		cc.conn.lastReceived = max(cc.conn.lastReceived, net.dc.kernel.Now().Add(-cc.readIdle)) // treat an overdue ping as sent now
+		// treat an overdue ping as sent now
+		cc.conn.lastReceived = max(cc.conn.lastReceived, net.dc.kernel.Now().Add(-cc.readIdle))
 	}
 	net.elidedConns = append(net.elidedConns, cc)
 	cc.elision = pingElision{len(net.elidedConns), trip, net.dc.kernel.Cause()}

@@ -119,7 +119,8 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	m.scope.Kill("never switched on")
 	m.clock = &Clock{kernel: d.kernel, dc: d}
 	m.disk = newDisk(m, spec.Fsync, spec.FsyncP99)
-	if d.machines = append(d.machines, m); spec.Hidden {
+	d.machines = append(d.machines, m)
+	if spec.Hidden {
 		d.hidden[m.Name] = m
 		return m
 	}
@@ -145,32 +146,33 @@ func (d *Datacenter) Machines() []*Machine { return d.machines }
 type Machine struct {
 	Name, Zone string
 
-	spec                MachineSpec
-	dc                  *Datacenter
-	index               int
-	ip                  string
-	up                  bool
-	booted              bool
-	stopping            bool
-	frozen              bool
-	isolated            bool
-	boots               int
-	scope               *sim.Scope
-	disk                *Disk
-	clock               *Clock
-	onBoot              []func()
-	onShutdown          func(done func())
-	processes           []*Process
-	hidden              []*Process            // processes that are not listed by Processes; see StartHidden
-	logs                map[string][]LogEntry // log lines, by process name
-	exitErrors          map[string][]LogEntry
-	listeners           map[int]*Listener
-	sockets             []*Sockets // the sockets of the machine's containers
-	subnet              Subnet
-	translate           func(host string, port int) (to string, verdict Verdict)
-	translateUDP        func(host string, port int, flow string) (to string, verdict Verdict)
-	translateInbound    func(port int) (to string, verdict Verdict)
-	arpDeadlines        map[string]sim.Time // when the ARP lookup times out, for each unassigned address in the machine's subnet
+	spec             MachineSpec
+	dc               *Datacenter
+	index            int
+	ip               string
+	up               bool
+	booted           bool
+	stopping         bool
+	frozen           bool
+	isolated         bool
+	boots            int
+	scope            *sim.Scope
+	disk             *Disk
+	clock            *Clock
+	onBoot           []func()
+	onShutdown       func(done func())
+	processes        []*Process
+	hidden           []*Process            // processes that are not listed by Processes; see StartHidden
+	logs             map[string][]LogEntry // log lines, by process name
+	exitErrors       map[string][]LogEntry
+	listeners        map[int]*Listener
+	sockets          []*Sockets // the sockets of the machine's containers
+	subnet           Subnet
+	translate        func(host string, port int) (to string, verdict Verdict)
+	translateUDP     func(host string, port int, flow string) (to string, verdict Verdict)
+	translateInbound func(port int) (to string, verdict Verdict)
+	// when the ARP lookup times out, for each unassigned address in the machine's subnet
+	arpDeadlines        map[string]sim.Time
 	pids                int
 	bootTime            sim.Time
 	retransmittingConns []*Conn       // remote connections waiting for this machine to acknowledge data
@@ -238,7 +240,10 @@ func (m *Machine) PowerOn() {
 	if m.up {
 		return
 	}
-	m.up, m.booted, m.stopping, m.frozen = true, false, false, false
+	m.up = true
+	m.booted = false
+	m.stopping = false
+	m.frozen = false
 	m.boots++
 	m.powerOutage.end(m.dc.kernel)
 	m.freezeOutage.end(m.dc.kernel)
@@ -264,7 +269,8 @@ func (m *Machine) PowerOff() {
 		return
 	}
 	m.dc.net.beforeDisruption()
-	if m.up = false; m.frozen {
+	m.up = false
+	if m.frozen {
 		m.dc.net.frozen--
 	}
 	m.powerOutage.begin(m.dc.kernel)

@@ -14,15 +14,16 @@ type network struct {
 	intraZoneTail, interZoneTail *latencyTail            // latency tails within a zone and between zones
 	faults                       map[linkKey]*linkFault  // current link faults; empty while the network is healthy
 	linkHistories                map[linkKey]linkHistory // outage history of every link that has ever had a fault
-	cuts                         int                     // number of isolated machines plus cut links; if 0, nothing can be blocked
-	frozen                       int                     // number of frozen machines; if 0, every powered machine responds
-	stalled                      []*Conn                 // connections blocked by a partition, in the order they stalled
-	free                         *delivery
-	calls                        sim.FreeList[Call]
-	directForwards               directForwardQueue
-	lastForwardCancel            sim.Time      // time of the most recent call to cancelDirectForwards
-	elidedConns                  []*clientConn // connections whose pings are elided
-	quiescedConns                []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
+	// number of isolated machines plus cut links; if 0, nothing can be blocked
+	cuts              int
+	frozen            int     // number of frozen machines; if 0, every powered machine responds
+	stalled           []*Conn // connections blocked by a partition, in the order they stalled
+	free              *delivery
+	calls             sim.FreeList[Call]
+	directForwards    directForwardQueue
+	lastForwardCancel sim.Time      // time of the most recent call to cancelDirectForwards
+	elidedConns       []*clientConn // connections whose pings are elided
+	quiescedConns     []*Conn       // connections whose owners have stopped pinging; see Conn.Quiesce
 }
 
 type linkKey struct{ from, to int }

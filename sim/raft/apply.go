@@ -229,7 +229,8 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 		if r.Alarm == AlarmNone {
 			break
 		}
-		if response.Alarms = []AlarmMember{a}; slices.Contains(s.alarms, a) {
+		response.Alarms = []AlarmMember{a}
+		if slices.Contains(s.alarms, a) {
 			break
 		}
 		s.alarms, s.alarmCause = append(s.alarms, a), s.kernel.Cause()
@@ -250,7 +251,8 @@ func (s *Server) applyAlarm(r *AlarmRequest) applyResult {
 				kept = append(kept, a)
 			}
 		}
-		if s.alarms = kept; len(kept) == 0 {
+		s.alarms = kept
+		if len(kept) == 0 {
 			s.alarmCause = 0
 		}
 		s.store.Touch()

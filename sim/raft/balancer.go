@@ -119,7 +119,9 @@ func (sc *subConn) onConnectFailed(err error) {
 	if !sc.dialing {
 		return
 	}
-	sc.dialing, sc.err, sc.failureCause = false, err, c.process.Kernel().Cause()
+	sc.dialing = false
+	sc.err = err
+	sc.failureCause = c.process.Kernel().Cause()
 	if sc.cancel != nil {
 		sc.cancel()
 	}
@@ -144,7 +146,11 @@ func (sc *subConn) onConnected(first *settingsFrame) {
 		sc.onConnectFailed(err)
 		return
 	}
-	sc.dialing, sc.failures, sc.state, sc.drained, sc.pinged = false, 0, connReady, false, false
+	sc.dialing = false
+	sc.failures = 0
+	sc.state = connReady
+	sc.drained = false
+	sc.pinged = false
 	if c.config.KeepAliveTime > 0 {
 		sc.health = c.scope().AfterRun(c.config.KeepAliveTime, "keepalive", sc)
 	}

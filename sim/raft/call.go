@@ -186,7 +186,9 @@ func (x *clientCall) cancel() {
 		return
 	}
 	x.detach()
-	x.finished, x.done, x.onMessage = true, nil, nil
+	x.finished = true
+	x.done = nil
+	x.onMessage = nil
 	x.deadline.Stop()
 }
 
@@ -208,7 +210,9 @@ func (x *clientCall) finish(response any, err error) {
 		return
 	}
 	done := x.done
-	x.finished, x.done, x.onMessage = true, nil, nil
+	x.finished = true
+	x.done = nil
+	x.onMessage = nil
 	x.deadline.Stop()
 	if done == nil {
 		x.result.ResolveInline(response, err)

@@ -8,7 +8,9 @@ import (
 
 // Proposals survive encoding and decoding, whether their keys repeat, differ or appear in nested transactions.
 func TestProposalRoundTrip(t *testing.T) {
-	a, b, end := []byte("/registry/a"), []byte("/registry/b"), []byte("/registry/c")
+	a := []byte("/registry/a")
+	b := []byte("/registry/b")
+	end := []byte("/registry/c")
 	get := func(key []byte) RequestOp { return RequestOp{Range: &RangeRequest{Key: key, RangeEnd: end, Limit: 3}} }
 	one := func(key []byte) RequestOp { return RequestOp{Range: &RangeRequest{Key: key}} }
 	put := func(key []byte) RequestOp {

@@ -192,7 +192,8 @@ func TestElectionIsAttributedToLeaderFault(t *testing.T) {
 // Without pre-vote (v3.4), an isolated member increments its term with every failed election and forces the leader to
 // step down when it returns. With pre-vote (v3.5 and later), its return causes no disruption.
 func TestReturningMemberDisruptsLeaderOnlyWithoutPreVote(t *testing.T) {
-	for version, disturbs := range map[string]bool{"3.4.13": true, "3.5.0": false} { // any order: the test cases are independent
+	// any order: the test cases are independent
+	for version, disturbs := range map[string]bool{"3.4.13": true, "3.5.0": false} {
 		g := newTestCluster(t, 1, 3, "--ksim-version="+version)
 		g.run(5 * time.Second)
 		leader := g.leader()

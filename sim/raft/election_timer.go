@@ -82,7 +82,9 @@ func (t *electionTimer) override() {
 	if *t.randomized == t.last && *t.term == t.lastTerm && *t.state == t.lastState && seed == t.lastSeed {
 		return
 	}
-	t.lastTerm, t.lastState, t.lastSeed = *t.term, *t.state, seed
+	t.lastTerm = *t.term
+	t.lastState = *t.state
+	t.lastSeed = seed
 	t.last = t.base + electionJitter(seed^t.member*0x9e3779b97f4a7c15, t.lastTerm, uint64(t.lastState), t.base)
 	*t.randomized = t.last
 }
@@ -106,7 +108,9 @@ func (t *electionTimer) resetFollowerTicks(ticked bool) {
 func electionJitter(salt, term, state uint64, n int) int {
 	var key [24]byte
 	for i := range 8 {
-		key[i], key[8+i], key[16+i] = byte(salt>>(8*i)), byte(term>>(8*i)), byte(state>>(8*i))
+		key[i] = byte(salt >> (8 * i))
+		key[8+i] = byte(term >> (8 * i))
+		key[16+i] = byte(state >> (8 * i))
 	}
 	return int(xxhash.Sum64(key[:]) % uint64(n))
 }

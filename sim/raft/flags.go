@@ -50,10 +50,11 @@ type Config struct {
 }
 
 const (
-	defaultQuota         = 2 << 30 // 2 GiB, as in storage/quota.go, v3.6
-	readIndexRetry       = 500 * time.Millisecond
-	maxApplyGap          = 5000            // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
-	healthInterval       = 5 * time.Second // etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
+	defaultQuota   = 2 << 30 // 2 GiB, as in storage/quota.go, v3.6
+	readIndexRetry = 500 * time.Millisecond
+	maxApplyGap    = 5000 // etcd's maxGapBetweenApplyAndCommitIndex (etcdserver/v3_server.go)
+	// etcd's HealthInterval: how long peers must have been connected to allow a reconfiguration
+	healthInterval       = 5 * time.Second
 	connReadTimeout      = 5 * time.Second // etcd's rafthttp.ConnReadTimeout
 	dialRetry            = 100 * time.Millisecond
 	dialBase             = time.Second            // the peer dial timeout is this plus the election timeout
@@ -186,10 +187,12 @@ func parseConfig(argv []string) (*Config, error) {
 	if minor < 5 && !fs.Changed("pre-vote") {
 		c.PreVote = false
 	}
-	if minor >= 2 && minor <= 5 && !fs.Changed("snapshot-count") { // the default was higher in these releases (etcd-io/etcd issues 9469 and 15408)
+	// the default was higher in these releases (etcd-io/etcd issues 9469 and 15408)
+	if minor >= 2 && minor <= 5 && !fs.Changed("snapshot-count") {
 		c.SnapshotCount = 100_000
 	}
-	if c.QuotaBytes = raw.quota; raw.quota == 0 {
+	c.QuotaBytes = raw.quota
+	if raw.quota == 0 {
 		c.QuotaBytes = defaultQuota
 	}
 	if c.DataDir == "" {
@@ -314,7 +317,8 @@ warning-unary-request-duration`)
 func splitURLs(list string) []string {
 	var urls []string
 	for _, u := range strings.Split(list, ",") {
-		if u = strings.TrimSpace(u); u != "" {
+		u = strings.TrimSpace(u)
+		if u != "" {
 			urls = append(urls, u)
 		}
 	}

@@ -112,7 +112,11 @@ func (g *testCluster) do(c *Client, request any, timeout time.Duration) (any, er
 	done := false
 	var response any
 	var err error
-	c.Start(request, timeout, func(r any, e error) { response, err, done = r, e, true })
+	c.Start(request, timeout, func(r any, e error) {
+		response = r
+		err = e
+		done = true
+	})
 	for !done {
 		_, stepErr := g.k.Step()
 		require.NoError(g.t, stepErr)

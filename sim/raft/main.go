@@ -64,7 +64,8 @@ func (s *Server) bootstrap(p *sim.Proc) error {
 	disk := s.process.Machine().Disk()
 	var db *Database
 	if content, err := disk.Read(s.config.dbPath()); err == nil {
-		if db, _ = content.(*Database); db != nil && db.index == 0 { // the database was never saved
+		db, _ = content.(*Database)
+		if db != nil && db.index == 0 { // the database was never saved
 			db = nil
 		}
 	}
@@ -193,7 +194,9 @@ func (s *Server) restart(db *Database) error {
 		s.cluster = db.cluster.clone()
 		s.alarms = slices.Clone(db.alarms)
 		s.raftLog.resetToSnapshot(db.metadata())
-		s.applied, s.appliedTerm, s.snapshotIndex = db.index, db.term, db.index
+		s.applied = db.index
+		s.appliedTerm = db.term
+		s.snapshotIndex = db.index
 		s.confState = db.confState
 	}
 	content := s.wal.read(base)
@@ -265,7 +268,9 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.proposals = proposalTracker{server: s}
 	s.entries = entryCacheOf(s.kernel)
 	s.onSynced = s.onWALSynced
-	s.reads.server, s.watches.server, s.serving.server = s, s, s
+	s.reads.server = s
+	s.watches.server = s
+	s.serving.server = s
 	s.lessor = lessor{server: s, expiry: map[int64]sim.Time{}}
 	s.raftLog.snapshot = func() *pb.Snapshot { return &pb.Snapshot{Metadata: s.database().metadata()} }
 	if err := s.listen(); err != nil {
@@ -419,7 +424,8 @@ func (s *Server) publish() {
 		}
 		s.log.info("embed/serve.go:139", "ready to serve client requests")
 		s.serving.open()
-		s.kernel.Because(max(s.kernel.Cause(), s.startEvent)) // the cause is the election if the member waited for one, and otherwise its own start
+		// the cause is the election if the member waited for one, and otherwise its own start
+		s.kernel.Because(max(s.kernel.Cause(), s.startEvent))
 		s.emit(sim.Story, "MemberReady", s.config.Name+" serves clients")
 		s.process.Changed()
 	}))

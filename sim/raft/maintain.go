@@ -232,7 +232,8 @@ func (s *Server) memberAdd(r *MemberAddRequest, reply func(any, error)) {
 			return
 		}
 		wanted, peers := s.cluster.voters(), "all"
-		if wanted > 1 && versionAtLeast(s.config.Version, 6, 14) { // the new member counts as down, but only a quorum has to be connected
+		// the new member counts as down, but only a quorum has to be connected
+		if wanted > 1 && versionAtLeast(s.config.Version, 6, 14) {
 			wanted, peers = (wanted+1)/2+1, "majority"
 		}
 		if s.peers.connectedSince(s.kernel.Now().Add(-healthInterval)) < wanted {
@@ -352,7 +353,8 @@ func formatDecimal(n uint64) string {
 	for {
 		i--
 		b[i] = byte('0' + n%10)
-		if n /= 10; n == 0 {
+		n /= 10
+		if n == 0 {
 			return string(b[i:])
 		}
 	}

@@ -180,7 +180,8 @@ func (p *peerTransport) dial(x *peer) {
 	// The timeout is 1 s plus the election timeout, as in config.ServerConfig.PeerDialTimeout.
 	x.cancel = s.process.Dial(url, s.config.Election+dialBase, func(c *hardware.Conn, err error) {
 		x.dialing, x.cancel = false, nil
-		if x.dialError = err; err != nil {
+		x.dialError = err
+		if err != nil {
 			x.nextURL++
 			p.retryLater(x)
 			return
@@ -361,7 +362,9 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *streamRequest) {
 		x.out = nil
 		old.Close()
 	}
-	x.out, x.lastSent, x.lastAck = c, s.kernel.Now(), appendAck{}
+	x.out = c
+	x.lastSent = s.kernel.Now()
+	x.lastAck = appendAck{}
 	c.OnClose(func(err error) {
 		if x.out == c {
 			x.out = nil

@@ -15,10 +15,11 @@ import (
 // proposalTracker tracks the proposals that the member is waiting for. It corresponds to etcd's wait.Wait with the
 // timeouts of processInternalRaftRequestOnce.
 type proposalTracker struct {
-	server   *Server
-	queue    []proposalSlot // proposals in start order, which is also ID and deadline order; completed ones are removed lazily
-	head     int            // number of leading entries in queue that have been removed
-	noLeader []*proposal    // proposals not yet passed to raft, because node.Propose blocks while there is no leader
+	server *Server
+	// proposals in start order, which is also ID and deadline order; completed ones are removed lazily
+	queue    []proposalSlot
+	head     int         // number of leading entries in queue that have been removed
+	noLeader []*proposal // proposals not yet passed to raft, because node.Propose blocks while there is no leader
 	timer    sim.Timer
 	lastID   uint64
 	scratch  []byte // a buffer for encoding entries
@@ -257,8 +258,12 @@ func (r *readLoop) enqueue(waiter readWaiter) {
 
 func (r *readLoop) startRound() {
 	s := r.server
-	r.current, r.next, r.spare = r.next, r.spare, nil
-	r.id, r.index, r.started = s.proposals.nextID(), 0, s.kernel.Now()
+	r.current = r.next
+	r.next = r.spare
+	r.spare = nil
+	r.id = s.proposals.nextID()
+	r.index = 0
+	r.started = s.kernel.Now()
 	r.timer = s.scope.AfterRun(readIndexRetry, "ReadIndex", r)
 	r.sendReadIndex()
 }
@@ -329,7 +334,9 @@ func (r *readLoop) firstCommitInTerm() {
 
 func (r *readLoop) finishRound(err error) {
 	waiting := r.current
-	r.current, r.id, r.index = nil, 0, 0
+	r.current = nil
+	r.id = 0
+	r.index = 0
 	r.timer.Stop()
 	for _, who := range waiting {
 		who.onReadReady(err)

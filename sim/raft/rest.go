@@ -37,7 +37,8 @@ const (
 func (r *quiescence) tryQuiesceAll() {
 	s := r.server
 	if s.config.Election < minQuiesceElectionTimeout || slices.ContainsFunc(s.peers.list, func(x *peer) bool {
-		return x.activeSince < 0 || s.peers.clockDrift(x).Abs() > time.Second // with clock drift, one of the two members must keep logging warnings
+		// with clock drift, one of the two members must keep logging warnings
+		return x.activeSince < 0 || s.peers.clockDrift(x).Abs() > time.Second
 	}) {
 		return
 	}
@@ -60,7 +61,9 @@ func (r *quiescence) tryQuiesce() bool {
 
 // Resume restarts ticking on the original schedule and accounts for the skipped ticks and heartbeats.
 func (r *quiescence) Resume() {
-	s, now, period := r.server, r.server.kernel.Now(), r.server.config.Heartbeat
+	s := r.server
+	now := r.server.kernel.Now()
+	period := r.server.config.Heartbeat
 	r.quiesced, r.resumedAt = false, now
 	skipped := now.Sub(r.lastTick) / period
 	r.lastTick = r.lastTick.Add(skipped * period)

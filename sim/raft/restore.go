@@ -86,7 +86,8 @@ func (r *Restorer) Run(file *Database) error {
 	case !file.hashed:
 		return ErrNoHash
 	case file.damaged:
-		saved, found := sha256.Sum256([]byte{0}), sha256.Sum256([]byte{1}) // placeholder hashes, since the simulated file has no real bytes
+		// placeholder hashes, since the simulated file has no real bytes
+		saved, found := sha256.Sum256([]byte{0}), sha256.Sum256([]byte{1})
 		return fmt.Errorf("expected sha256 %v, got %v", saved[:], found[:])
 	}
 	for _, m := range r.cluster.members {

@@ -180,7 +180,10 @@ func (cc *clientConn) receive(msg any) {
 	switch m := msg.(type) {
 	case *clientRequest:
 		call := cc.serving.calls.Get()
-		call.conn, call.id, call.request, call.began = cc, m.id, m.request, cc.serving.server.kernel.Now()
+		call.conn = cc
+		call.id = m.id
+		call.request = m.request
+		call.began = cc.serving.server.kernel.Now()
 		call.metadata = cc.metadata
 		cc.calls = append(cc.calls, call)
 		cc.serving.server.dispatch(call, m.request)

@@ -255,7 +255,8 @@ func TestCommitAcksCostNoEvents(t *testing.T) {
 	for range writes {
 		require.NoError(t, g.put(c, "k", "v"))
 	}
-	background := uint64(g.k.Now().Sub(began) / (20 * time.Millisecond)) // events for ticks, heartbeats and heartbeat responses
+	// events for ticks, heartbeats and heartbeat responses
+	background := uint64(g.k.Now().Sub(began) / (20 * time.Millisecond))
 	require.InDelta(t, 11*writes, g.k.Steps()-steps-background, writes/4)
 }
 

@@ -67,7 +67,8 @@ func newLatencyBench(t *testing.T, seed uint64, s latencySetup, flags ...string)
 	}
 	_, err := b.do(b.localClients[b.leader()], &MoveLeaderRequest{b.server(leader).id}, 5*time.Second)
 	require.NoError(t, err)
-	for _, unit := range []time.Duration{ms / 2, ms} { // add the delay in two steps, because a sudden jump would look like an outage
+	// add the delay in two steps, because a sudden jump would look like an outage
+	for _, unit := range []time.Duration{ms / 2, ms} {
 		b.run(2 * time.Second)
 		for i, m := range b.machines {
 			for j, other := range b.machines {
@@ -280,14 +281,18 @@ func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 		for seed := range uint64(40) {
 			b := newLatencyBench(t, seed, c.setup, fmt.Sprint("--heartbeat-interval=", c.heartbeat),
 				fmt.Sprint("--election-timeout=", 10*c.heartbeat))
-			began, lost, m2, m3 := b.k.Now(), b.server(leader).id, b.server(follower), b.server(third)
+			began := b.k.Now()
+			lost := b.server(leader).id
+			m2 := b.server(follower)
+			m3 := b.server(third)
 			b.members[leader].Signal(hardware.SIGSTOP)
 			for (m2.lead == lost || m2.lead == 0 || m2.lead != m3.lead) && b.k.Now().Sub(began) < 2*time.Minute {
 				b.run(5 * ms)
 			}
 			times = append(times, b.k.Now().Sub(began))
 		}
-		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30] // the shorter series were measured on a busy machine
+		// the shorter series were measured on a busy machine
+		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30]
 		tb.addPercentile(fmt.Sprintf("%s | timeout %d ms", c.setup, 10*c.heartbeat), 50, c.median, c.n, times, false)
 	}
 	tb.assertMatchesDoc("elections")

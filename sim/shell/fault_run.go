@@ -145,7 +145,8 @@ func selectMachines(cluster Cluster, t string) ([]string, error) {
 		}
 	case kind == "holder":
 		holder := cluster.World().Holder(name)
-		if _, examines := cluster.(*admin.Examination); examines { // the examinee may have edited the Lease, so verify its holder
+		// the examinee may have edited the Lease, so verify its holder
+		if _, examines := cluster.(*admin.Examination); examines {
 			leaders := cluster.World().Leaders(name)
 			if !slices.Contains(leaders, holder) {
 				holder = strings.Join(leaders[:min(len(leaders), 1)], "")

@@ -20,7 +20,8 @@ func scpCommand() *command {
 func runSCP(c *call) int {
 	f := pflag.NewFlagSet("scp", pflag.ContinueOnError)
 	recursive := f.BoolP("recursive", "r", false, "")
-	for _, letter := range []string{"p", "q", "C", "B", "3", "O"} { // accepted but ignored: these flags do not affect the copied content
+	// accepted but ignored: these flags do not affect the copied content
+	for _, letter := range []string{"p", "q", "C", "B", "3", "O"} {
 		f.BoolP("flag-"+letter, letter, false, "")
 	}
 	f.StringP("identity", "i", "", "")

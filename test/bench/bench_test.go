@@ -311,7 +311,8 @@ func largeSpec(nodes int) *spec.ClusterSpec {
 	for i := range nodes {
 		s.Workers = append(s.Workers, spec.Worker{Name: fmt.Sprintf("worker-%d", i+1), CPU: "32", Memory: "64Gi"})
 	}
-	if nodes > 1000 { // with the defaults of 20 requests per second and one node eviction every ten seconds, recovery would take hours
+	// with the defaults of 20 requests per second and one node eviction every ten seconds, recovery would take hours
+	if nodes > 1000 {
 		faster := []spec.Flag{{Name: "kube-api-qps", Value: "300"}, {Name: "kube-api-burst", Value: "300"}}
 		s.Flags = map[string][]spec.Flag{"kube-scheduler": faster,
 			"kube-controller-manager": append(faster[:2:2], spec.Flag{Name: "node-eviction-rate", Value: "5"})}

@@ -29,10 +29,12 @@ func TestPastScreenErrorsStayFixed(t *testing.T) {
 		{three, "kubectl delete node worker-1", 12 * time.Second, 120, `in 0:4\d +web-\S+ .*(deleted|replaced)`, "taint"},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; fault kill etcd@cp-2", time.Minute, 200,
 			"etcd on cp-2 does not start .*server.crt is missing", "was killed"},
-		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"}, // the machine is still off at that time
+		// the machine is still off at that time
+		{three, "fault reboot cp-3 --for 3m", 11 * time.Second, 200, "cp-3 is shutting down", "down until"},
 		{two, "ssh worker-2 systemctl stop containerd; fault crash cp-2", 15 * time.Second, 200,
 			"nothing can be changed", "worker-2 becomes NotReady"}, // no API server can observe the change
-		{three, createDaemonSet + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"}, // one of the pods only returns with its machine
+		// one of the pods only returns with its machine
+		{three, createDaemonSet + "fault crash worker-1", 110 * time.Second, 200, "2 pods down", "down until"},
 		{"{workers: [{name: pool-of-a-cloud-with-long-names-x1k2}, {name: pool-of-a-cloud-with-long-names-p9qz}]}",
 			"fault crash pool-of-a-cloud-with-long-names-x1k2", time.Minute, 80,
 			`(?m)^ pool\S+x1k2 .*off(.|\n)*^ pool\S+p9qz `, ""},
@@ -101,9 +103,11 @@ func TestPastScreenErrorsInLibraryStayFixed(t *testing.T) {
 		at        time.Duration
 		sees, not string // regular expressions that the headline must and must not match
 	}{
-		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:48", ""}, // the end time must not include the next failure
-		{"node-failure", 110 * time.Second, "3 pods down", "down until"},                // one of the pods is never replaced
-		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},     // a restart would save only half a minute, so it must not be advised
+		// the end time must not include the next failure
+		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:48", ""},
+		{"node-failure", 110 * time.Second, "3 pods down", "down until"}, // one of the pods is never replaced
+		// a restart would save only half a minute, so it must not be advised
+		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
 		{"planned-work", 85 * time.Second, "repair fail until 2:00", "all is well"}, // other machines are repaired afterward

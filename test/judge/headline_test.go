@@ -138,7 +138,8 @@ var effectClaims = []claim{
 		func(m *statement, words []string) string {
 			up, all := m.currentState().voters()
 			spare := strings.Replace(strconv.Itoa(up-all/2-1), "0", "no", 1)
-			if working := m.currentState().connectedMembers(); strconv.Itoa(working) == words[0] { // a paused member does not count
+			// a paused member does not count
+			if working := m.currentState().connectedMembers(); strconv.Itoa(working) == words[0] {
 				up, spare = working, strings.Replace(strconv.Itoa(working-all/2-1), "0", "no", 1)
 			}
 			return cmp.Or(checkCount("members run", up, words[0]), checkCount("members vote", all, words[1]),
@@ -244,7 +245,8 @@ func (m *statement) setPodShortageCondition() {
 	m.endTime = func() (at time.Duration, ends bool) {
 		const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
 		for again := m.at; ; {
-			if at, ends = m.firstTime(again, func(s *clusterState) bool { return !m.condition(s) }); !ends {
+			at, ends = m.firstTime(again, func(s *clusterState) bool { return !m.condition(s) })
+			if !ends {
 				return 0, false
 			}
 			if next, back := m.firstTime(at, m.condition); !back || next > at+moment {
@@ -293,7 +295,9 @@ func (m *statement) checkSince(shown time.Duration, holds func(*clusterState) bo
 // checkPodsDown checks the stated number of pods that are not serving, accepting either the API's view or the true
 // state.
 func (m *statement) checkPodsDown(said string, counts func(*clusterState, *corev1.Pod) bool) string {
-	s, known, really := m.currentState(), 0, 0
+	s := m.currentState()
+	known := 0
+	really := 0
 	for _, p := range s.pods() {
 		leaves := p.DeletionTimestamp != nil && !isStatefulSetPod(p)
 		if leaves || p.Status.Phase == corev1.PodSucceeded || isFailedAndOwned(p) || !counts(s, p) {
@@ -345,7 +349,8 @@ func (m *statement) checkFailureRate(probe, percent string) string {
 	}
 	sent, failed := m.requests(probe, from, m.at+time.Second)
 	until, _ := m.recoveryTime(probe)
-	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} { // the outage may have just started or be about to end
+	// the outage may have just started or be about to end
+	for _, to := range []time.Duration{min(m.at+time.Second, until), m.at} {
 		if now, lost := m.requests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.at || lost == now) {
 			sent, failed = now, lost
 		}
@@ -399,7 +404,8 @@ func (m *statement) checkAdviceAt(typed time.Duration, command, what string, sho
 		case "that mends a part":
 			left := append(with.problemsAt(at), w.at(at).waitingPods()...)
 			mended := func(trouble string) bool { return !slices.Contains(left, trouble) }
-			wrong := slices.Concat(m.problemsAt(m.at), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.at(at).waitingPods()) // the problems in the run without the command
+			// the problems in the run without the command
+			wrong := slices.Concat(m.problemsAt(m.at), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.at(at).waitingPods())
 			return errorIf(!slices.ContainsFunc(wrong, mended), "nothing is mended")
 		case "all is well":
 			return strings.Join(with.problemsAt(at), "; ")

@@ -36,7 +36,8 @@ var nextClaims = slices.Concat([]claim{
 			case 's':
 				return errorIf(after == 0, "none fail")
 			}
-			_, after = m.requests(words[0], m.eventTime+time.Second, m.eventTime+3*time.Second) // count only the seconds that start after the predicted recovery
+			// count only the seconds that start after the predicted recovery
+			_, after = m.requests(words[0], m.eventTime+time.Second, m.eventTime+3*time.Second)
 			return cmp.Or(errorIf(before == 0 && !m.outageEndsThen(words[0]), "none have failed"),
 				errorIf(after > 0, "some fail"))
 		}},
@@ -49,7 +50,8 @@ var nextClaims = slices.Concat([]claim{
 					if lost {
 						return m.failsChecks(s, name)
 					}
-					return s.apiReady[name] || s.isRunning("API server on "+name) // one health check may pass between two failing ones
+					// one health check may pass between two failing ones
+					return s.apiReady[name] || s.isRunning("API server on "+name)
 				})
 				if !ok || at > m.eventTime+time.Second {
 					return name + " changes " + formatTimeOrNever(at, ok)
@@ -89,7 +91,8 @@ var nextClaims = slices.Concat([]claim{
 				return strings.HasPrefix(short, words[0]+" ")
 			})
 		}
-		if m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, isReady) }) == "" { // first, by the readiness that the API reports
+		// first, by the readiness that the API reports
+		if m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, isReady) }) == "" {
 			return ""
 		}
 		return m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, s.isServing) })
@@ -153,7 +156,8 @@ var nextClaims = slices.Concat([]claim{
 	{`finds? out that (?:it was|they were) removed from etcd`, func(s *clusterState, name string, _ []string) bool {
 		return !s.member(name).Up // check only that it is down, because another member may have taken its name
 	}},
-	{`steps? down as kube-vip`, func(s *clusterState, name string, _ []string) bool { // the virtual IP is released slightly later
+	// the virtual IP is released slightly later
+	{`steps? down as kube-vip`, func(s *clusterState, name string, _ []string) bool {
 		return len(s.machines[name].Addresses) == 0 || s.isUnhealthy(name) || !s.acceptsWrites() || !s.apiReady[name] || s.hasSlowEtcd()
 	}},
 	{`steps? down as (controller manager|scheduler)`, func(s *clusterState, name string, words []string) bool {
@@ -175,16 +179,19 @@ var nextClaims = slices.Concat([]claim{
 	}},
 	{`cannot create pods`, func(s *clusterState, name string, _ []string) bool {
 		return slices.ContainsFunc(s.objects["replicasets"], func(o api.Object) bool {
-			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0 // ReplicaFailure is the only ReplicaSet condition
+			// ReplicaFailure is the only ReplicaSet condition
+			return o.GetName() == name && len(o.(*appsv1.ReplicaSet).Status.Conditions) > 0
 		})
 	}},
 	{`(blocks? requests: .*|admits? requests again)`, func(s *clusterState, name string, words []string) bool {
-		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.isServing(p) } // the webhook has the same name as its workload
+		// the webhook has the same name as its workload
+		answers := func(p *corev1.Pod) bool { return s.workloadOf(p) == name && s.isServing(p) }
 		return slices.ContainsFunc(s.pods(), answers) == strings.HasPrefix(words[0], "admit")
 	}},
 	{`receives? a snapshot from the etcd leader`, func(s *clusterState, name string, _ []string) bool { return s.member(name).Up }},
 	{`(?:is|are) ignored by members of another etcd cluster`, func(s *clusterState, name string, _ []string) bool {
-		return slices.Contains(s.machines[name].Processes, "etcd") // only the process is checked, because the reference run knows just one etcd cluster ID
+		// only the process is checked, because the reference run knows just one etcd cluster ID
+		return slices.Contains(s.machines[name].Processes, "etcd")
 	}},
 }), claimsOfState([]predicate{
 	{`(?:has|have) an etcd leader again`, func(s *clusterState, name string, _ []string) bool {

@@ -121,7 +121,8 @@ func (w *referenceRun) recordState() {
 		}
 	}
 	w.lastChanges = *changes
-	if now.since = w.run.Now(); changed {
+	now.since = w.run.Now()
+	if changed {
 		w.states = append(w.states, &now)
 	}
 }
@@ -247,7 +248,9 @@ func (s *clusterState) isServing(pod *corev1.Pod) bool {
 
 // missingPods lists the workloads that have fewer working pods than desired, and standalone pods that do not work.
 func (s *clusterState) missingPods(works func(*corev1.Pod) bool) []string {
-	serving, there, pods := map[string]int{}, map[string]int{}, s.pods()
+	serving := map[string]int{}
+	there := map[string]int{}
+	pods := s.pods()
 	var all []string
 	for _, p := range pods {
 		owner := s.workloadOf(p)
@@ -368,7 +371,8 @@ func (s *clusterState) member(machine string) truth.Member {
 func (s *clusterState) voters() (up, all int) {
 	for _, m := range s.etcd.Members {
 		if m.Role != "learner" {
-			if all++; m.Up && !s.hasFault(m.Machine, "stands still") && !s.hasFault(m.Machine, "paused etcd") {
+			all++
+			if m.Up && !s.hasFault(m.Machine, "stands still") && !s.hasFault(m.Machine, "paused etcd") {
 				up++
 			}
 		}

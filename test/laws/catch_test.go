@@ -108,7 +108,8 @@ func applyRule(t *testing.T, name, path, declarations string) []finding {
 	require.NoError(t, err)
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}, Types: map[ast.Expr]types.TypeAndValue{}}
 	config := types.Config{Importer: noImports{}, Error: func(error) {}}
-	_, _ = config.Check("a", fset, []*ast.File{file}, info) // type errors are expected, because imports are deliberately not resolved
+	// type errors are expected, because imports are deliberately not resolved
+	_, _ = config.Check("a", fset, []*ast.File{file}, info)
 	s := &sourceFile{path: path, fset: fset, file: file, info: info, lines: strings.Split(text, "\n")}
 	for _, l := range sourceRules {
 		if l.name == name {

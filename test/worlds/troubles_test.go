@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	longestPause   = 70 * time.Second // the longest pause of a process or machine; it exceeds every Lease duration and node grace period
+	// the longest pause of a process or machine; it exceeds every Lease duration and node grace period
+	longestPause   = 70 * time.Second
 	longestCommand = 45 * time.Second // the administrator interrupts a command after this long
 )
 
@@ -123,7 +124,8 @@ func (w *world) heal() {
 	}
 	run = append(run, "for machine in MACHINES; do retry ssh $machine true; done")
 	if len(w.undoCommands) > 0 {
-		slices.Sort(w.undoCommands) // sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
+		// sort so that ssh commands come first, because kubectl may need a kubelet to start the control plane
+		slices.Sort(w.undoCommands)
 		run = slices.Concat(run, []string{undoHelpers}, w.undoCommands)
 	}
 	w.steps = append(w.steps, step{name: "all faults end", run: w.expand(strings.Join(run, "\n")), after: after})

@@ -188,7 +188,8 @@ func (d *declarations) addFields(name string, def *definition) {
 
 func (d *declarations) enumValuesOf(of string) enumValues {
 	comments := map[string]string{}
-	for _, c := range slices.Backward(d.values[of]) { // iterate backward so that the first constant with a given value provides its comment
+	// iterate backward so that the first constant with a given value provides its comment
+	for _, c := range slices.Backward(d.values[of]) {
 		comments[d.literals[c.source]] = c.comment
 	}
 	a := enumValues{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}

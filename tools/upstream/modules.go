@@ -152,7 +152,8 @@ func copyWithLowerGoVersion(work string, m module.Version) (dir string, err erro
 	if err := zip.Unzip(dir, m, l.Zip); err != nil {
 		return "", err
 	}
-	if err := os.Remove(filepath.Join(dir, "go.mod")); err != nil { // the extracted go.mod is read-only, so it cannot be overwritten
+	// the extracted go.mod is read-only, so it cannot be overwritten
+	if err := os.Remove(filepath.Join(dir, "go.mod")); err != nil {
 		return "", err
 	}
 	lowered := &modfile.File{}

@@ -85,7 +85,8 @@ func (p *project) update(out io.Writer, r release, found *readerOutput, types ap
 	}
 	var written []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if old, _ := os.ReadFile(p.path(name)); bytes.Equal(old, []byte(files[name])) { // a missing file reads as empty and so counts as changed
+		// a missing file reads as empty and so counts as changed
+		if old, _ := os.ReadFile(p.path(name)); bytes.Equal(old, []byte(files[name])) {
 			continue
 		}
 		if err := os.WriteFile(p.path(name), []byte(files[name]), 0o644); err != nil {
@@ -132,7 +133,8 @@ func (p *project) generate(r release, found *readerOutput, types apiModuleDirs) 
 		}
 		files[kubeletFile], files[knownFile] = string(code), p.known.String()
 	}
-	if r.minor == p.defaultMinor && found.Commands != "" { // take help texts from the default release, which most users see and tests have recorded
+	// take help texts from the default release, which most users see and tests have recorded
+	if r.minor == p.defaultMinor && found.Commands != "" {
 		files[usageFolder+"commands.txt"], files[usageFolder+"help.json"] = found.Commands, found.Help
 	}
 	files[usageFolder+"later.txt"] = p.known.formatLaterFacts(p.defaultMinor, "flag")

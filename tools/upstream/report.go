@@ -141,7 +141,8 @@ func readUpstreamFiles(checkout fs.FS, name string) map[string]string {
 	files := map[string]string{}
 	places, _ := fs.Glob(checkout, "staging/src/k8s.io/*/"+name) // cannot fail: the glob pattern is valid
 	for _, place := range append(places, name) {
-		_ = fs.WalkDir(checkout, place, func(file string, _ fs.DirEntry, _ error) error { // ignore errors: most candidate paths do not exist
+		// ignore errors: most candidate paths do not exist
+		_ = fs.WalkDir(checkout, place, func(file string, _ fs.DirEntry, _ error) error {
 			if text, err := fs.ReadFile(checkout, file); err == nil && !strings.HasSuffix(file, "_test.go") {
 				files[file] = string(text)
 			}

@@ -104,7 +104,8 @@ func (c *Child) Wait() error {
 	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
 	output, status := string(c.crashOutput), c.Status()
 	killed := status == 128+int(syscall.SIGKILL)
-	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime() // slightly less than the CPU time that the kernel checks against the limit
+	// slightly less than the CPU time that the kernel checks against the limit
+	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
 	switch {
 	case status == exitMemory, outOfMemoryPattern.MatchString(output):
 		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}

@@ -131,7 +131,8 @@ const (
 // Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
 // include the path.
 func Read(file string, maxBytes int64) ([]byte, error) {
-	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") { // other irregular files are rejected because they might never reach EOF
+	// other irregular files are rejected because they might never reach EOF
+	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") {
 		from, err := os.Open(file)
 		if err != nil {
 			return nil, err
@@ -293,7 +294,8 @@ func readDirectory(from fs.FS) ([]byte, error) {
 		if err != nil || !entry.Type().IsRegular() || !all.Accepts(name) {
 			return err
 		}
-		if info, err := entry.Info(); err == nil && info.Size() > MaxFileSize { // a sparse file can be huge while using almost no disk space
+		// a sparse file can be huge while using almost no disk space
+		if info, err := entry.Info(); err == nil && info.Size() > MaxFileSize {
 			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), MaxFileSize))
 		}
 		file, err := from.Open(name)

@@ -134,7 +134,8 @@ func (c *connection) startCall(m *gateway.Message) *call {
 	c.header = m.Header
 	c.lastCall++
 	new := &call{number: c.lastCall, parts: newMailbox[responsePart]()}
-	if c.calls[new.number], m.Call = new, new.number; c.closed {
+	c.calls[new.number], m.Call = new, new.number
+	if c.closed {
 		new.parts.put(responsePart{end: true, err: net.ErrClosed})
 	}
 	c.server.send(c, m)

@@ -54,10 +54,13 @@ exec "$0" --etcd-servers $ETCDCTL_ENDPOINTS --etcd-cafile $ETCDCTL_CACERT --etcd
 	--service-account-key-file $ETCDCTL_CERT --service-account-signing-key-file $ETCDCTL_KEY \
 	--service-account-issuer https://test`, apiserver, address)
 	var log strings.Builder
-	server.Dir, server.Env, server.Stderr = folder, append(os.Environ(), c.Env...), &log
+	server.Dir = folder
+	server.Env = append(os.Environ(), c.Env...)
+	server.Stderr = &log
 	require.NoError(t, server.Start())
 	t.Cleanup(func() {
-		if _ = server.Wait(); t.Failed() { // the server was killed when the test's context ended
+		_ = server.Wait()
+		if t.Failed() { // the server was killed when the test's context ended
 			t.Log(&log)
 		}
 	})

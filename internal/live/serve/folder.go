@@ -94,7 +94,8 @@ func isGeneratedKubeconfig(path string) bool {
 }
 
 func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *ClientConfigDir, err error) {
-	if f = (&ClientConfigDir{temporary: path == ""}); f.temporary {
+	f = (&ClientConfigDir{temporary: path == ""})
+	if f.temporary {
 		if path, err = os.MkdirTemp("", "ksim-"); err != nil {
 			return nil, err
 		}
@@ -182,7 +183,8 @@ func kubeconfig(ports []*Port, k *tlsCredentials) []byte {
 			add(p.Machine, p)
 		}
 	}
-	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim", // marshaling plain data cannot fail
+	// marshaling plain data cannot fail
+	text, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "Config", "current-context": "ksim",
 		"clusters": clusters, "contexts": contexts, "users": []object{{"name": kubeconfigUser,
 			"user": object{"client-certificate-data": k.clientCert, "client-key-data": k.clientKey}}}})
 	return text

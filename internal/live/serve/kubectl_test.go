@@ -91,7 +91,8 @@ func TestK9sFollowsTheCluster(t *testing.T) {
 				}, time.Minute, 200*time.Millisecond)
 			}
 			terminal("new-session", "-d", "-x", "160", "-y", "40", program, "--splashless")
-			t.Cleanup(func() { _ = exec.Command(tmux, "-S", home+"/tmux", "kill-server").Run() }) // the tmux server may already have exited with k9s
+			// the tmux server may already have exited with k9s
+			t.Cleanup(func() { _ = exec.Command(tmux, "-S", home+"/tmux", "kill-server").Run() })
 			shows(`web .* 1/1 +Running`)
 			terminal("send-keys", "C-k")
 			c.Run("kubectl wait pod web --for delete")

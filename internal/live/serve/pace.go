@@ -27,8 +27,11 @@ func (s *Server) Run(ctx context.Context, speed float64, after func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	c := &s.clock
-	if c.speed != speed || c.stoppedAt != s.session.Now() || c.lastAdvance.IsZero() { // first call, or the caller has changed the speed or moved the clock
-		c.speed, c.lastAdvance, c.lag = speed, time.Now(), 0
+	// first call, or the caller has changed the speed or moved the clock
+	if c.speed != speed || c.stoppedAt != s.session.Now() || c.lastAdvance.IsZero() {
+		c.speed = speed
+		c.lastAdvance = time.Now()
+		c.lag = 0
 	}
 	defer func() { c.stoppedAt = s.session.Now() }()
 	for ctx.Err() == nil && s.Expired() == nil {
@@ -75,7 +78,8 @@ type clock struct {
 // advance runs the events that are due at the given speed, stopping early if shouldStop returns true. It returns the
 // real time to sleep before the next call.
 func (s *Server) advance(c *clock, speed float64, shouldStop func() bool) (rest time.Duration) {
-	const maxLag = time.Second // In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
+	// In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
+	const maxLag = time.Second
 	now, from := time.Now(), s.session.Now()
 	c.lag = time.Duration(min(float64(c.lag)+float64(now.Sub(c.lastAdvance))*speed, float64(maxLag)*speed))
 	c.lastAdvance = now
@@ -99,7 +103,8 @@ func (s *Server) advanceOnDemand(c *clock) (rest time.Duration) {
 		return maxTimeSlice
 	}
 	answers := s.responseCount
-	c.lag = max(c.lag, onDemandSpeed*time.Millisecond) // most responses arrive within this much virtual time, which avoids a sleep
+	// most responses arrive within this much virtual time, which avoids a sleep
+	c.lag = max(c.lag, onDemandSpeed*time.Millisecond)
 	return s.advance(c, onDemandSpeed, func() bool {
 		if s.responseCount != answers {
 			answers, c.lastResponse = s.responseCount, time.Now()

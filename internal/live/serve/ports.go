@@ -49,7 +49,8 @@ func (p *Port) open(s *Server) error {
 	if err != nil {
 		return fmt.Errorf("no port for %s: %w", p.Address, err)
 	}
-	if p.listener = listener; p.ListenAddr == "" {
+	p.listener = listener
+	if p.ListenAddr == "" {
 		p.ListenAddr = listener.Addr().String()
 	}
 	go func() {

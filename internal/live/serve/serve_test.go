@@ -111,7 +111,8 @@ func (l *servedSession) advance(d time.Duration) {
 const webScalePath = "/apis/apps/v1/namespaces/default/deployments/web/scale"
 
 func TestASavedSessionReplaysClientsToTheSameEvents(t *testing.T) {
-	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} { // any order: the subtests are independent
+	// any order: the subtests are independent
+	for name, size := range map[string]int{"in the file": 1, "beside it": 600_000} {
 		t.Run(name, func(t *testing.T) {
 			if size > 1 {
 				thorough.Skip(t)

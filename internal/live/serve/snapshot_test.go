@@ -27,7 +27,10 @@ import (
 // server from it. It then changes objects there and starts a simulated cluster from a snapshot of the real one.
 func TestSnapshotsAreInterchangeable(t *testing.T) {
 	newest := func(name string) string { return slices.Max(findPrograms(t, name)) }
-	etcd, etcdctl, etcdutl, kubectl := newest("etcd"), newest("etcdctl"), "etcdutl", newest("kubectl")
+	etcd := newest("etcd")
+	etcdctl := newest("etcdctl")
+	etcdutl := "etcdutl"
+	kubectl := newest("kubectl")
 	if _, err := exec.LookPath(etcdutl); err != nil {
 		etcdutl = etcdctl // up to v3.5, etcdctl can also restore snapshots
 	}

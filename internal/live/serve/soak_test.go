@@ -76,7 +76,8 @@ func TestSoak(t *testing.T) {
 		})
 	}
 	repeat("ksim", time.Second, func(ctx context.Context, to *client, i int) { write(ctx, to, fmt.Sprint("a-", i)) })
-	repeat("cp-2", time.Second, func(ctx context.Context, to *client, i int) { // this client opens a new connection for each request
+	// this client opens a new connection for each request
+	repeat("cp-2", time.Second, func(ctx context.Context, to *client, i int) {
 		write(ctx, to, fmt.Sprint("b-", i))
 		to.transport.CloseIdleConnections()
 	})

@@ -79,7 +79,8 @@ func (s *Session) Enter(line runner.RecordedCommand, stop func() bool) {
 	a := Action{RecordedCommand: line, Blocking: line.At == nil}
 	if a.Blocking {
 		s.waitForCommand(nil)
-		if a.At = s.Now(); !s.atLastEvent() {
+		a.At = s.Now()
+		if !s.atLastEvent() {
 			a.At = s.advanceToIdle()
 		}
 	} else {
@@ -104,7 +105,8 @@ func (r *InteractiveRun) advanceToIdle() time.Duration {
 // advanceToIdleAfter advances to the given time, and then by whole milliseconds until no event occurs at the current
 // time. It returns that time.
 func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
-	if n := len(r.Actions); n > 0 && r.Actions[n-1].At == at { // two actions with the same time would lose their order when saved
+	// two actions with the same time would lose their order when saved
+	if n := len(r.Actions); n > 0 && r.Actions[n-1].At == at {
 		at += time.Millisecond
 	}
 	for r.advanceToInput(at); r.run.Kernel.Now().Sub(r.start) >= at; r.advanceToInput(at) {
@@ -153,7 +155,8 @@ func (r *InteractiveRun) perform(a Action, stop func() bool) {
 	must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
 	onlyWatched := !r.UserIntervened()
 	r.Actions, r.cachedReport = append(r.Actions[:len(r.Actions):len(r.Actions)], a), nil
-	if onlyWatched && !a.Blocking && a.Run != ctrlC && a.Run != toggleStepsKey { // otherwise the user decides whether the steps continue
+	// otherwise the user decides whether the steps continue
+	if onlyWatched && !a.Blocking && a.Run != ctrlC && a.Run != toggleStepsKey {
 		r.run.SetStepsContinue(IsWatch(a.Run))
 	}
 	switch {

@@ -59,7 +59,8 @@ func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
 
 // TypeAlongsideSteps is like Type, but lets the scenario's steps continue.
 func (s *Session) TypeAlongsideSteps(command string) {
-	if s.Type(command); len(s.SuspendedSteps()) > 0 {
+	s.Type(command)
+	if len(s.SuspendedSteps()) > 0 {
 		s.ToggleSteps()
 	}
 }

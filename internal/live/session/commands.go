@@ -130,9 +130,10 @@ type Editor func(program, name, text string) (string, error)
 // editorCommand describes a kind of command that opens an editor. Its strings can refer to submatches of the pattern as
 // $1, $2 and so on.
 type editorCommand struct {
-	pattern                   *regexp.Regexp
-	program, file             string
-	readCommand, writeCommand string // non-interactive equivalents: one prints the text, the other writes it from a here-document
+	pattern       *regexp.Regexp
+	program, file string
+	// non-interactive equivalents: one prints the text, the other writes it from a here-document
+	readCommand, writeCommand string
 }
 
 // editorCommands lists the commands that open an editor: one for API objects, and one for files, which may be on
@@ -160,7 +161,8 @@ func (s *Session) ResolveEdit(at time.Duration, command string, edit Editor) (ty
 	}
 	var out, errs strings.Builder
 	status := s.runInCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
-	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") { // a missing file is not an error: the editor creates it
+	// a missing file is not an error: the editor creates it
+	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") {
 		return "", strings.TrimSpace(errs.String())
 	}
 	after, err := edit(program, part(e.file), out.String())

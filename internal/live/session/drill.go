@@ -102,10 +102,12 @@ func (r *InteractiveRun) handleDrillCommand(command string) bool {
 // advanceDrillPhase starts the drill's next phase if the current one is over.
 func (r *InteractiveRun) advanceDrillPhase() {
 	d := r.Drill
-	if d.isOpen() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.Busy()) { // after "exit", wait for the shell to finish first
+	// after "exit", wait for the shell to finish first
+	if d.isOpen() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.Busy()) {
 		r.endPrompt()
 	}
-	if d.HidesCauses() && d.Over && r.run.Ended() && !r.run.Scenario.Sealed() { // only the teacher may see the grade of a sealed drill
+	// only the teacher may see the grade of a sealed drill
+	if d.HidesCauses() && d.Over && r.run.Ended() && !r.run.Scenario.Sealed() {
 		r.grade()
 	}
 }
@@ -113,7 +115,8 @@ func (r *InteractiveRun) advanceDrillPhase() {
 // endPrompt closes the prompt and starts the hidden part of the scenario.
 func (r *InteractiveRun) endPrompt() {
 	d := r.Drill
-	if d.Done = r.Now(); d.Played.Ended() {
+	d.Done = r.Now()
+	if d.Played.Ended() {
 		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
 	d.earlierPhases, d.lastEventBeforeClose = r.resultSoFar(), sim.EventID(r.run.Kernel.Trace().Len())
@@ -145,11 +148,14 @@ func (r *InteractiveRun) phaseOffset() time.Duration { return r.run.Start.Sub(r.
 
 // resultSoFar returns the combined result of all phases of the run, with times relative to the run's start.
 func (r *InteractiveRun) resultSoFar() *runner.Result {
-	whole, passed, now := r.run.PartialResult(), r.phaseOffset(), r.Now()
+	whole := r.run.PartialResult()
+	passed := r.phaseOffset()
+	now := r.Now()
 	whole.Duration = runner.Seconds(now)
 	for i := range whole.Steps {
 		s := &whole.Steps[i]
-		if s.T += passed; s.Ended > 0 {
+		s.T += passed
+		if s.Ended > 0 {
 			s.Ended += passed
 		}
 	}
@@ -157,7 +163,8 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 		spells := whole.Traffic[i].Outages
 		for j := range spells {
 			s := &spells[j]
-			if s.From, s.To = s.From+passed, s.To+passed; s.Ongoing {
+			s.From, s.To = s.From+passed, s.To+passed
+			if s.Ongoing {
 				s.To = now // the interval is still open: nothing has changed since the last event
 			}
 		}

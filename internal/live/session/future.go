@@ -40,7 +40,8 @@ func (s *Session) Prepare(at time.Duration, shouldStop func() bool) (done bool) 
 	}
 	s.shouldYield = shouldStop
 	_, more := s.resumeWork()
-	if s.shouldYield = nil; !more {
+	s.shouldYield = nil
+	if !more {
 		s.resumeWork = nil
 	}
 	return !more && s.isPrepared(at)
@@ -82,7 +83,8 @@ func (s *Session) prepare(at time.Duration) {
 		s.future = s.runAt(s.Actions, s.Now())
 	}
 	for _, ahead := range horizons {
-		if ahead = min(ahead, s.maxLookahead()); s.Lookahead() >= ahead {
+		ahead = min(ahead, s.maxLookahead())
+		if s.Lookahead() >= ahead {
 			continue
 		}
 		s.future.Advance(s.Now()+ahead, neverStop)
@@ -126,7 +128,11 @@ func (s *Session) invalidateFuture() {
 		s.resumeWork = nil
 	}
 	s.future.close()
-	s.Advice, s.advisedAt, s.future, s.undone, s.forecastState = nil, -1, nil, nil, forecast{}
+	s.Advice = nil
+	s.advisedAt = -1
+	s.future = nil
+	s.undone = nil
+	s.forecastState = forecast{}
 }
 
 // Advice is the repair that restored the cluster fastest in trial runs.
@@ -170,7 +176,8 @@ func (s *Session) computeAdvice() {
 		if slices.Compare(t.rank(), best.rank()) >= 0 {
 			continue
 		}
-		if best, s.Advice = t, t.advice(without, now); t.All != story.Never { // later trials can stop early, because a slower repair cannot win
+		best, s.Advice = t, t.advice(without, now)
+		if t.All != story.Never { // later trials can stop early, because a slower repair cannot win
 			const settled = 15 * time.Second
 			most = min(most, t.All-now+settled)
 		}
@@ -195,12 +202,14 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 	r := s.replay(nil, s.Actions, now)
 	defer r.close()
 	r.typeCommand(repair.Command)
-	const step = 20 * time.Second // A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
+	// A heuristic: building a report costs as much as simulating a few seconds of a small cluster.
+	const step = 20 * time.Second
 	for to := max(now+step, minEnd); ; to += step {
 		r.Advance(min(to, now+maxDuration), neverStop)
 		seen := r.Report()
 		t := &trial{repair, story.MeasureRecovery(seen)}
-		runs := func(s runner.StepResult) bool { return s.Ended == 0 } // a script that is still running may move on to the next machine
+		// a script that is still running may move on to the next machine
+		runs := func(s runner.StepResult) bool { return s.Ended == 0 }
 		well := t.All != story.Never && !slices.ContainsFunc(seen.Steps, runs)
 		if well || to >= now+maxDuration {
 			if !well {

@@ -200,7 +200,8 @@ func writeNew(name string, text []byte) (file string, err error) {
 	file = name + ".yaml"
 	for n := 2; ; n++ {
 		err = files.WriteNew(file, text)
-		if there, _ := os.ReadFile(file); string(there) == string(text) { // the file was just written or already had this content
+		// the file was just written or already had this content
+		if there, _ := os.ReadFile(file); string(there) == string(text) {
 			return file, nil
 		} else if !errors.Is(err, fs.ErrExist) {
 			return "", err
@@ -212,7 +213,8 @@ func writeNew(name string, text []byte) (file string, err error) {
 // FinishDrill closes the drill's prompt and advances until the drill is graded.
 func (s *Session) FinishDrill() {
 	s.invalidateFuture()
-	if s.waitForCommand(nil); !s.Drill.Over {
+	s.waitForCommand(nil)
+	if !s.Drill.Over {
 		s.endPrompt()
 	}
 	s.Advance(forever, func() bool { return s.Drill.Result != nil })

@@ -74,7 +74,10 @@ func (f *repairFinder) undoSteps(steps []runner.StepResult) {
 	for _, step := range steps {
 		command := strings.TrimSpace(step.Command)
 		if match := moveCommand.FindStringSubmatch(command); match != nil {
-			ssh, fromDir, file, toDir := match[1], match[2], match[3], match[4]
+			ssh := match[1]
+			fromDir := match[2]
+			file := match[3]
+			toDir := match[4]
 			f.add(Repair{Command: ssh + "mv " + toDir + file + " " + fromDir, Summary: "move " + file + " back"})
 		}
 		if taintCommand.MatchString(command) {

@@ -218,7 +218,8 @@ func (s *Session) runInCopy(at time.Duration, command string, terminal *shell.Li
 	r.Terminal = terminal
 	r.typeCommand(command)
 	const soon = 5 * time.Second // A heuristic: long enough for any read-only command.
-	if r.Advance(r.Now()+soon, func() bool { return !r.Busy() }); r.Busy() {
+	r.Advance(r.Now()+soon, func() bool { return !r.Busy() })
+	if r.Busy() {
 		fmt.Fprintln(terminal.Stderr, "\n(it had not ended after 5 s)")
 	}
 	return r.ExitStatus()
@@ -420,7 +421,8 @@ func (r *InteractiveRun) Advance(to time.Duration, shouldStop func() bool) {
 func (r *InteractiveRun) NextEvent() string {
 	trace := r.run.Kernel.Trace()
 	known := trace.Len()
-	if r.Advance(r.Now()+time.Minute, func() bool { return trace.Len() > known }); trace.Len() <= known {
+	r.Advance(r.Now()+time.Minute, func() bool { return trace.Len() > known })
+	if trace.Len() <= known {
 		return ""
 	}
 	e := trace.Event(sim.EventID(known + 1))
@@ -455,7 +457,8 @@ func (r *InteractiveRun) Why(object string, at time.Duration, verbose bool, styl
 func (r *InteractiveRun) Report() *story.RunRecord {
 	if r.cachedReport == nil || r.cachedReport.Duration != r.Now() {
 		r.cachedReport = story.NewRunRecord(r.run, r.resultSoFar(), r.recorder)
-		if r.cachedReport.Start, r.cachedReport.Paused = r.start, true; r.Drill != nil {
+		r.cachedReport.Start, r.cachedReport.Paused = r.start, true
+		if r.Drill != nil {
 			r.Drill.redact(r.cachedReport)
 		}
 		r.cachedReport.Sanitize()

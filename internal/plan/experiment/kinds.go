@@ -8,7 +8,8 @@ import (
 
 // eventKind describes a kind of Kubernetes Event that a timeline can refer to.
 type eventKind struct {
-	name   string   // the Event's reason; EvictionCancelled stands for a TaintManagerEviction with the message "Cancelling deletion"
+	// the Event's reason; EvictionCancelled stands for a TaintManagerEviction with the message "Cancelling deletion"
+	name   string
 	causes []string // event kinds from which this event's delay may be measured, most direct cause first
 	// unexpectedHint is the likely explanation if the event occurs although it was not predicted. Event kinds that have
 	// this hint are listed in the timeline's "never" section.
@@ -85,7 +86,8 @@ func eventName(reason, message, component string) string {
 // subjectMapper maps the object of an Event to a timeline subject, such as node/worker-1. Subjects do not depend on
 // generated pod names or on the names of real machines.
 type subjectMapper struct {
-	nodes     map[string]string // observed node name to subject (such as "node/worker-1" or "target of fault 1"), where the two differ
+	// observed node name to subject (such as "node/worker-1" or "target of fault 1"), where the two differ
+	nodes     map[string]string
 	workloads []string
 }
 

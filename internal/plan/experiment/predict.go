@@ -184,7 +184,8 @@ func (r *Recording) usesCommandSubstitution(c *command) bool {
 func (p *timelineBuilder) addEvents() {
 	times := map[eventKey]map[int]time.Time{} // the inner map is keyed by run index
 	for i, r := range p.runs {
-		for k, at := range r.firstOccurrences(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.Ends)) { // any order: the results are stored in a map
+		// any order: the results are stored in a map
+		for k, at := range r.firstOccurrences(p.subjectMapperFor(r), p.stepTimes[i], p.stepTimes[i][0].at.Add(*p.Ends)) {
 			if times[k] == nil {
 				times[k] = map[int]time.Time{}
 			}
@@ -220,7 +221,8 @@ func (p *timelineBuilder) addEvents() {
 				e.After, values = id(cause), since
 			}
 		}
-		if k.event != reasonStarting { // Starting gets no time: it depends on the real machine's boot time, which ksim cannot know
+		// Starting gets no time: it depends on the real machine's boot time, which ksim cannot know
+		if k.event != reasonStarting {
 			e.In, e.Tolerance = midpointAndTolerance(values, timestampResolution)
 		}
 		p.Steps[k.step].Expect = append(p.Steps[k.step].Expect, e)

@@ -84,7 +84,8 @@ func Record(s *scenario.Scenario, options runner.Options) (*Recording, error) {
 
 // recordEvents records the Events written since the given position in the change history, and returns the new position.
 func (r *Recording) recordEvents(world truth.World, position uint64, now time.Time) uint64 {
-	changes, position, _ := world.Since(api.Events, position) // a history gap can be ignored: an etcd restore adds no new Events
+	// a history gap can be ignored: an etcd restore adds no new Events
+	changes, position, _ := world.Since(api.Events, position)
 	for _, change := range changes {
 		e, is := change.New.(*corev1.Event)
 		if !is {

@@ -31,12 +31,13 @@ type Timeline struct {
 // Step is a fault or another cluster-changing scenario step, together with what is expected to happen before the next
 // step.
 type Step struct {
-	ID        string         `yaml:"id" must:"be there"` // the ID used in the experiment log, such as "fault 1" or "step 3"
-	Run       string         `yaml:"run"`
-	At        time.Duration  `yaml:"at"`        // time since the first step; used only if no log records this step
-	Tolerance time.Duration  `yaml:"tolerance"` // the allowed deviation from At
-	Probed    *time.Duration `yaml:"probed"`    // how long after the step probe results are evaluated; nil means until the next step
-	Expect    []Entry        `yaml:"expect"`
+	ID        string        `yaml:"id" must:"be there"` // the ID used in the experiment log, such as "fault 1" or "step 3"
+	Run       string        `yaml:"run"`
+	At        time.Duration `yaml:"at"`        // time since the first step; used only if no log records this step
+	Tolerance time.Duration `yaml:"tolerance"` // the allowed deviation from At
+	// how long after the step probe results are evaluated; nil means until the next step
+	Probed *time.Duration `yaml:"probed"`
+	Expect []Entry        `yaml:"expect"`
 }
 
 // Entry is one expectation in a timeline: either the first Event of a kind after a step, or a probe metric.

@@ -47,7 +47,8 @@ type Row struct {
 	Observed  *runner.Seconds `json:"observed,omitempty"`
 	Verdict   string          `json:"verdict"`
 	Failed    bool            `json:"failed"`
-	Reason    string          `json:"reason,omitempty"` // the likely cause of a failure, or the reason the entry was not checked
+	// the likely cause of a failure, or the reason the entry was not checked
+	Reason string `json:"reason,omitempty"`
 }
 
 // Possible values of Row.Verdict.
@@ -68,14 +69,15 @@ const (
 type comparison struct {
 	Report
 	*Timeline
-	observed    *Observation
-	subjects    subjectMapper
-	stepTimes   []stepTime
-	end         time.Time
-	unmatched   map[eventKey]time.Time // first occurrences of events that have not been matched to an entry
-	matched     map[*Entry]time.Time   // the time at which each entry's event occurred
-	ambiguous   map[*Entry]bool        // entries whose event time is unknown because Kubernetes aggregated the event into a count
-	anchorEntry *Entry                 // the entry from which time zero was inferred, if any
+	observed  *Observation
+	subjects  subjectMapper
+	stepTimes []stepTime
+	end       time.Time
+	unmatched map[eventKey]time.Time // first occurrences of events that have not been matched to an entry
+	matched   map[*Entry]time.Time   // the time at which each entry's event occurred
+	// entries whose event time is unknown because Kubernetes aggregated the event into a count
+	ambiguous   map[*Entry]bool
+	anchorEntry *Entry // the entry from which time zero was inferred, if any
 }
 
 // Verify compares an observation with a timeline. Mismatches are listed in the Report; an error means that the two
@@ -356,7 +358,8 @@ func (c *comparison) entryByID(id string) *Entry {
 // deadline returns the latest time at which an entry's event is expected.
 func (c *comparison) deadline(step int, e *Entry, depth int) time.Time {
 	from := c.stepTimes[step].at.Add(c.stepTimes[step].uncertainty)
-	if cause := c.entryByID(e.After); cause != nil && depth < len(eventKinds) { // limit the depth: a hand-edited timeline may contain a cycle
+	// limit the depth: a hand-edited timeline may contain a cycle
+	if cause := c.entryByID(e.After); cause != nil && depth < len(eventKinds) {
 		from = c.matched[cause]
 		if from.IsZero() {
 			from = c.deadline(step, cause, depth+1)

@@ -23,7 +23,8 @@ type Finding struct {
 	Text  string   `json:"text"`
 	Runs  []string `json:"runs,omitempty"` // commands that reproduce the finding, if no table lists them
 
-	drawbacks map[string]string // maps the name of each topology that is clearly worse than another to a description of the drawback
+	// maps the name of each topology that is clearly worse than another to a description of the drawback
+	drawbacks map[string]string
 }
 
 func newFinding(topic string) Finding { return Finding{Topic: topic, drawbacks: map[string]string{}} }

@@ -82,7 +82,8 @@ func TestCausesSumToTotalDowntime(t *testing.T) {
 // Heartbeats are reported for all topologies as soon as one topology has a failure that affects external clients but
 // not the workers.
 func TestHeartbeatsReportedWhenWorkersHaveSeparatePath(t *testing.T) {
-	for stops, want := range map[string][]SLO{"": {SLOWrite}, "cp-1": {SLOWrite, SLOHeartbeat}} { // any order: each test case is independent
+	// any order: each test case is independent
+	for stops, want := range map[string][]SLO{"": {SLOWrite}, "cp-1": {SLOWrite, SLOHeartbeat}} {
 		r := NewReview([]*Study{fakeStudy(t, "stacked-2", 1, ""), fakeStudy(t, "stacked-3", 1, stops)}, *defaultRates(t))
 		assert.Equal(t, want, r.Topologies[0].testedSLOs())
 	}

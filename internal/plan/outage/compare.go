@@ -16,7 +16,8 @@ type Verdict string
 const (
 	LessDowntime Verdict = "fewer" // topology A has less downtime than B
 	SameDowntime Verdict = "same"  // both topologies have about the same downtime
-	Inconclusive Verdict = "open"  // the runs cannot distinguish the topologies, or the result depends on common-cause failures
+	// the runs cannot distinguish the topologies, or the result depends on common-cause failures
+	Inconclusive Verdict = "open"
 
 	dependsOnCommonCauses Verdict = "turned" // used only for report text: inconclusive because of common-cause failures
 )

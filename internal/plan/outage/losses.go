@@ -44,7 +44,8 @@ func (l sloImpact) Settled(down availability.ComponentSet) float64 {
 	}
 	worst := l.meanLoss(l.effectiveUnits(down), nil, l.slo).Settled
 	for _, i := range parts {
-		if kind := l.Units[i].Kind; kind == KindLink || kind == KindProcess { // a broken link or hung process may be worse than losing the machine
+		// a broken link or hung process may be worse than losing the machine
+		if kind := l.Units[i].Kind; kind == KindLink || kind == KindProcess {
 			worst = max(worst, l.meanLoss(failureSequence{i}, nil, l.slo).Settled)
 		}
 	}
@@ -76,7 +77,8 @@ func (l sloImpact) Transient(down availability.ComponentSet, part int) (failover
 
 // meanLoss returns the loss when the units in last fail after those in first, averaged over all orderings of first.
 func (s *Study) meanLoss(first, last failureSequence, p SLO) Loss {
-	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff") // 0xff is a safe separator: it never occurs in UTF-8
+	// 0xff is a safe separator: it never occurs in UTF-8
+	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff")
 	mean, known := s.meanLossCache[key]
 	if known || len(first)+len(last) == 0 {
 		return mean

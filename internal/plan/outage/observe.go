@@ -51,9 +51,10 @@ type PhaseLoss struct {
 
 // MachineRole describes what a machine is doing at one point in a run.
 type MachineRole struct {
-	Up    bool     `json:"up"`
-	Pods  int      `json:"pods"`  // number of application pods on the machine
-	Leads []string `json:"leads"` // components whose leader runs on the machine: etcd, kube-controller-manager, kube-scheduler
+	Up   bool `json:"up"`
+	Pods int  `json:"pods"` // number of application pods on the machine
+	// components whose leader runs on the machine: etcd, kube-controller-manager, kube-scheduler
+	Leads []string `json:"leads"`
 	// Address is true for the machine that currently holds the virtual IP.
 	Address bool `json:"address,omitempty"`
 }
@@ -77,7 +78,8 @@ func (p StudyRun) params() []scenario.Param {
 	}
 	all := []scenario.Param{{Name: "fail", Value: strings.Join(targets, " ")}, {Name: "fault", Value: parts[0].fault},
 		{Name: "repair", Value: parts[0].repair}}
-	return slices.DeleteFunc(all, func(p scenario.Param) bool { return p.Value == "" }) // empty values fall back to the scenario's defaults
+	// empty values fall back to the scenario's defaults
+	return slices.DeleteFunc(all, func(p scenario.Param) bool { return p.Value == "" })
 }
 
 // Command returns the ksim command line that reproduces the run.

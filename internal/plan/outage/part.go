@@ -35,8 +35,9 @@ type FailureUnit struct {
 	Kind     UnitKind
 	Machines []string // the machines that the failure takes down; for a process, the machine that runs it
 
-	target        string           // the target argument of the fault command
-	fault, repair string           // commands that inject and repair the fault; empty selects the scenario's default, a power cut
+	target string // the target argument of the fault command
+	// commands that inject and repair the fault; empty selects the scenario's default, a power cut
+	fault, repair string
 	params        []scenario.Param // scenario parameters, for kinds that have a dedicated scenario
 }
 
@@ -72,7 +73,8 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 		for _, process := range s.ServerProcesses(m) {
 			at := process + "@" + m.Name
 			processes = append(processes, FailureUnit{Name: at, Kind: KindProcess, Machines: on, target: at,
-				fault: "fault pause $it --for 7m", repair: "true"}) // no repair is needed: the pause ends when the scenario would repair the unit
+				// no repair is needed: the pause ends when the scenario would repair the unit
+				fault: "fault pause $it --for 7m", repair: "true"})
 		}
 		switch i := slices.Index(names, m.Zone); {
 		case m.Zone == "":

@@ -54,7 +54,8 @@ type Result struct {
 
 // Summary summarizes the downtime of one SLO.
 type Summary struct {
-	MinimalCutSets [][]string     `json:"minimal"` // the smallest sets of failed units that violate the SLO until they are repaired
+	// the smallest sets of failed units that violate the SLO until they are repaired
+	MinimalCutSets [][]string     `json:"minimal"`
 	MinutesPerYear AnnualDowntime `json:"minutesPerYear"`
 	Worst          WorstOutage    `json:"worst"`
 	// OutagesPerYear is the expected number of outages that last until a repair. OutageMinutes is their mean length.
@@ -62,8 +63,9 @@ type Summary struct {
 	OutageMinutes  float64 `json:"outageMinutes"`
 	// DuringWork is the number of outages per year that start because a unit fails while a machine is out of service for
 	// planned maintenance.
-	DuringWork    float64        `json:"duringWork"`
-	Contributions []Contribution `json:"shares"` // downtime by set of failed units, largest first; excludes planned maintenance
+	DuringWork float64 `json:"duringWork"`
+	// downtime by set of failed units, largest first; excludes planned maintenance
+	Contributions []Contribution `json:"shares"`
 	Causes        []Cause        `json:"causes"` // breakdown of the total downtime, largest cause first
 
 	estimate availability.Estimate // statistical estimate of the total minutes of downtime per year
@@ -96,10 +98,12 @@ type WorstOutage struct {
 
 // FailureSet holds the losses observed when a set of units failed one after another.
 type FailureSet struct {
-	Failed       []string     `json:"failed"` // names of the failed units, in order of failure
-	OrderMatters bool         `json:"order"`  // true if another failure order has a different impact and is listed as a separate FailureSet
+	Failed []string `json:"failed"` // names of the failed units, in order of failure
+	// true if another failure order has a different impact and is listed as a separate FailureSet
+	OrderMatters bool         `json:"order"`
 	Promises     map[SLO]Loss `json:"promises"`
-	Run          string       `json:"run"` // the command that reproduces the failures; empty if the result was derived from smaller sets
+	// the command that reproduces the failures; empty if the result was derived from smaller sets
+	Run string `json:"run"`
 	// WritesLost is the number of writes in the run that etcd acknowledged but permanently lost.
 	WritesLost int64 `json:"writesLost"`
 }

@@ -114,7 +114,8 @@ type Budget struct {
 const (
 	maxAnalyses   = 4
 	maxSeedGrowth = 4
-	extraSeeds    = 4 // A heuristic: a margin, because sample sizes are computed for 30 degrees of freedom and there are fewer.
+	// A heuristic: a margin, because sample sizes are computed for 30 degrees of freedom and there are fewer.
+	extraSeeds = 4
 )
 
 // ExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a
@@ -141,7 +142,9 @@ func ExtraRuns(studies []*Study, rates *availability.Rates, budget *Budget) []St
 		}
 	}
 	plays := budget.allocate(studies, seeds)
-	if open && len(plays) == 0 { // The intervals are wide only because samples are few. Add seeds for planned maintenance, which has most of the variance.
+	// The intervals are wide only because samples are few. Add seeds for planned maintenance, which has most of the
+	// variance.
+	if open && len(plays) == 0 {
 		for _, work := range []UnitKind{KindUpgrade, KindReboot} {
 			seeds[string(work)] = (&sampleGroup{name: string(work)}).initialSeeds() + extraSeeds*budget.analysesDone
 		}

@@ -18,9 +18,10 @@ type Study struct {
 	*scenario.Topology
 	Units []FailureUnit // the units that can fail
 
-	maxFailures      int               // maximum number of simultaneous failures
-	exhaustive       bool              // if true, simulate every failure sequence, even those equivalent to another one
-	machineClasses   map[string]string // keyed by machine name; machines of one class are interchangeable while they have the same role
+	maxFailures int  // maximum number of simultaneous failures
+	exhaustive  bool // if true, simulate every failure sequence, even those equivalent to another one
+	// keyed by machine name; machines of one class are interchangeable while they have the same role
+	machineClasses   map[string]string
 	rounds           int
 	maintenance      []FailureUnit              // planned maintenance: the upgrade and the reboots
 	trials           []FailureUnit              // runs that measure request latency and an etcd restore

@@ -50,7 +50,8 @@ func newWorkerMonitor(s *scenario.Scenario, options runner.Options, failing []st
 // workers every second.
 func (w *workerMonitor) runUntil(at time.Duration) error {
 	for !w.Ended() {
-		next := time.Duration(len(w.overdue))*time.Second + time.Second/2 // poll on the half second, because steps and phases end on whole seconds
+		// poll on the half second, because steps and phases end on whole seconds
+		next := time.Duration(len(w.overdue))*time.Second + time.Second/2
 		if next > at {
 			return w.RunUntil(at)
 		}
@@ -128,7 +129,8 @@ func selectHeartbeatSLO(studies []*Study) {
 			}
 			down := s.samples(i)[0].Down[0]
 			beats, tested := down[SLOHeartbeat]
-			if tested && down[SLOWrite].Settled >= 0.1 && beats.Settled < availability.OutageThreshold { // A heuristic: fewer than 10% failed writes may be noise.
+			// A heuristic: fewer than 10% failed writes may be noise.
+			if tested && down[SLOWrite].Settled >= 0.1 && beats.Settled < availability.OutageThreshold {
 				return true
 			}
 		}

@@ -28,11 +28,13 @@ type Capacity struct {
 	IsMinimal bool          `json:"least"`
 	Stuck     int           `json:"stuck"` // number of pods that do not run even with the added nodes
 	Obstacles []Obstacle    `json:"obstacles"`
-	Budgets   []BlockingPDB `json:"budgets"`       // PodDisruptionBudgets that block drains even with the added nodes
-	Pending   int           `json:"pendingBefore"` // number of pods that were already unscheduled before the loss; they are ignored
-	Settled   float64       `json:"settled"`       // seconds after the loss at which the cluster had settled and these figures were taken
-	Runs      int           `json:"runs"`          // number of additional runs with added nodes
-	Run       string        `json:"run"`           // the command that reproduces the loss with the added nodes
+	Budgets   []BlockingPDB `json:"budgets"` // PodDisruptionBudgets that block drains even with the added nodes
+	// number of pods that were already unscheduled before the loss; they are ignored
+	Pending int `json:"pendingBefore"`
+	// seconds after the loss at which the cluster had settled and these figures were taken
+	Settled float64 `json:"settled"`
+	Runs    int     `json:"runs"` // number of additional runs with added nodes
+	Run     string  `json:"run"`  // the command that reproduces the loss with the added nodes
 }
 
 // ResourceUsage compares the workloads' requests for one resource with what the surviving nodes can offer them. Both
@@ -180,7 +182,8 @@ func (s *capacitySearch) findMinimalNodes() (nodes []newNode, least bool, err er
 		}
 		nodes = append(nodes, more...)
 	}
-	for before := 0; before != len(nodes); { // repeat until stable, because shrinking one group changes pod placement in the others
+	// repeat until stable, because shrinking one group changes pod placement in the others
+	for before := 0; before != len(nodes); {
 		before = len(nodes)
 		var groups []string
 		for _, n := range nodes {

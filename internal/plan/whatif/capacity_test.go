@@ -82,7 +82,8 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	assert.Equal(t, 2, k.MoreNodes)
 	assert.True(t, k.IsMinimal)
 	assert.False(t, k.Fits)
-	for add, enough := range map[string]bool{whatif.FormatAdditions("", k.Add): true, "b1": false} { // any order: each test case is independent
+	// any order: each test case is independent
+	for add, enough := range map[string]bool{whatif.FormatAdditions("", k.Add): true, "b1": false} {
 		c, err := whatif.Simulate(o.read(t), whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)

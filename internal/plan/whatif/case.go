@@ -25,13 +25,15 @@ import (
 
 // Case is one simulated disruption of the cluster and its outcome.
 type Case struct {
-	Lost          string             `json:"lost,omitempty"`    // what was lost, such as node/a, zone/b or control-plane/c
-	Drained       string             `json:"drained,omitempty"` // the drained node, such as node/a
-	Workloads     []DegradedWorkload `json:"workloads"`         // workloads that dropped below their desired replica count, worst first
+	Lost    string `json:"lost,omitempty"`    // what was lost, such as node/a, zone/b or control-plane/c
+	Drained string `json:"drained,omitempty"` // the drained node, such as node/a
+	// workloads that dropped below their desired replica count, worst first
+	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
-	NotReady      []MissingPod       `json:"notReady,omitempty"` // pods that are Ready in the real cluster but were not Ready in the copy before the disruption
-	Capacity      *Capacity          `json:"capacity,omitempty"` // set only by MeasureCapacity
-	Run           string             `json:"run"`                // the command that reproduces the case
+	// pods that are Ready in the real cluster but were not Ready in the copy before the disruption
+	NotReady []MissingPod `json:"notReady,omitempty"`
+	Capacity *Capacity    `json:"capacity,omitempty"` // set only by MeasureCapacity
+	Run      string       `json:"run"`                // the command that reproduces the case
 }
 
 // DegradedWorkload describes a workload that had fewer ready pods than desired.

@@ -14,9 +14,11 @@ import (
 
 // Plan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
 type Plan struct {
-	Stages     []Stage            `json:"stages"`
-	First      []string           `json:"first"`      // commands to run before the first stage that a PodDisruptionBudget would block
-	Last       []string           `json:"last"`       // commands to run after all stages, which undo temporary changes made by First
+	Stages []Stage `json:"stages"`
+	// commands to run before the first stage that a PodDisruptionBudget would block
+	First []string `json:"first"`
+	// commands to run after all stages, which undo temporary changes made by First
+	Last       []string           `json:"last"`
 	Took       float64            `json:"took"`       // total duration of all stages, in seconds
 	EtcdLeader string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
 	NeverSpare []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance

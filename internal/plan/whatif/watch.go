@@ -16,7 +16,8 @@ import (
 // exposureTracker records the intervals during which a workload has no spare pod or etcd has no spare member.
 type exposureTracker struct {
 	*podTracker
-	minPods      map[*workloadStats]int // pods that each workload must keep: one, or the minimum set by its PodDisruptionBudget
+	// pods that each workload must keep: one, or the minimum set by its PodDisruptionBudget
+	minPods      map[*workloadStats]int
 	exposedSince map[string]time.Duration
 	neverSpare   []string
 	exposures    []Exposure

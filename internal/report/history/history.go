@@ -86,7 +86,8 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 		if !h.keepAll {
 			old = old[:0]
 		}
-		if k.versions[key] = append(old, version[api.Object]{now, object}); k.onChange != nil {
+		k.versions[key] = append(old, version[api.Object]{now, object})
+		if k.onChange != nil {
 			k.onChange(key, object)
 		}
 	}

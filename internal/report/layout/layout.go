@@ -240,7 +240,8 @@ func Columns(rows [][]string, width int) (lines []string) {
 				widest = i
 			}
 		}
-		if shrinks = total-len(columnGap) > width && widest >= 0; shrinks {
+		shrinks = total-len(columnGap) > width && widest >= 0
+		if shrinks {
 			columns[widest].width--
 		}
 	}

@@ -51,8 +51,9 @@ func Command(script string, width int) []string {
 
 // script records the positions at which a shell script can be split.
 type script struct {
-	commandsByLine map[int]int // number of commands by starting line; one that starts on the last line of another is counted with it
-	wordOffsets    []int       // byte offsets of words, excluding those in here-documents
+	// number of commands by starting line; one that starts on the last line of another is counted with it
+	commandsByLine map[int]int
+	wordOffsets    []int // byte offsets of words, excluding those in here-documents
 }
 
 // parseScript finds the split positions of a script. A script with a syntax error is treated as a single command that
@@ -119,7 +120,8 @@ func (s *script) fold(text string, from, to, width int) []string {
 func Output(text string, width int, full bool) (out []string) {
 	var lines []string
 	for line := range strings.Lines(text) {
-		if line = strings.TrimRight(line, " \t\r\n"); line != "" {
+		line = strings.TrimRight(line, " \t\r\n")
+		if line != "" {
 			lines = append(lines, strings.ReplaceAll(line, "\t", "    "))
 		}
 	}
@@ -142,7 +144,8 @@ func Output(text string, width int, full bool) (out []string) {
 // withoutSummaries removes lines that contain a complete later line. For example, kubectl drain summarizes its errors
 // and then lists them.
 func withoutSummaries(lines []string) (kept []string) {
-	const sentence, most = 40, 100 // Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.
+	// Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.
+	const sentence, most = 40, 100
 	for i, said := range lines {
 		repeated := func(line string) bool {
 			return len(line) >= sentence && len(line) < len(said) && strings.Contains(said, line)
@@ -193,7 +196,8 @@ func collapseRepeats(lines []string) []string {
 	var first []string
 	times, often := map[string]int{}, 0
 	for _, line := range lines {
-		if times[line]++; times[line] == 1 {
+		times[line]++
+		if times[line] == 1 {
 			first = append(first, line)
 		}
 		often = max(often, times[line])
@@ -320,7 +324,8 @@ func formatTable(rows [][]string, width int, full bool) (lines []string) {
 		if digestPattern.MatchString(rows[1][c]) {
 			return digestColumn
 		}
-		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |") // In a bordered table, the header is the second row.
+		// In a bordered table, the header is the second row.
+		return strings.Trim(cmp.Or(strings.Trim(rows[0][c], "+-"), rows[1][c]), " |")
 	}
 	for _, title := range droppableColumns {
 		for c := range rows[0] {

@@ -23,17 +23,19 @@ type Film struct {
 	Machines []filmMachine           `json:"machines"`
 	Leaders  map[string][]timedValue `json:"leaders"` // leader changes by component: the leading machines, or "" for none
 	Pods     []filmPod               `json:"pods"`
-	Waits    []timelineBar           `json:"waits"` // timeouts that elapsed for each node, with the setting that controls them
-	Probes   []filmProbe             `json:"probes"`
-	Story    []filmScene             `json:"story,omitempty"` // omitted in HTML pages, which contain the timeline as text
+	// timeouts that elapsed for each node, with the setting that controls them
+	Waits  []timelineBar `json:"waits"`
+	Probes []filmProbe   `json:"probes"`
+	Story  []filmScene   `json:"story,omitempty"` // omitted in HTML pages, which contain the timeline as text
 }
 
 type filmMachine struct {
-	Name   string       `json:"name"`
-	Zone   string       `json:"zone,omitempty"`
-	Role   string       `json:"does,omitempty"`   // role of a machine that is not a Node, such as "etcd"
-	Power  []timedValue `json:"power"`            // power state changes: "up" or "down"
-	Ready  []timedValue `json:"ready,omitempty"`  // Node status changes (True, False, Unknown, Deleted); empty if the machine is not a Node
+	Name  string       `json:"name"`
+	Zone  string       `json:"zone,omitempty"`
+	Role  string       `json:"does,omitempty"` // role of a machine that is not a Node, such as "etcd"
+	Power []timedValue `json:"power"`          // power state changes: "up" or "down"
+	// Node status changes (True, False, Unknown, Deleted); empty if the machine is not a Node
+	Ready  []timedValue `json:"ready,omitempty"`
 	Cordon []timedValue `json:"cordon,omitempty"` // cordon changes: "cordoned" or ""
 }
 
@@ -178,7 +180,10 @@ var stateNames = map[story.State]string{
 
 // AddStory adds the run's metadata and timeline text to the film, and returns f.
 func (f *Film) AddStory(run *story.RunRecord) *Film {
-	f.Name, f.Title, f.Cluster, f.Seed = run.Name, run.Title, run.Cluster, run.Seed
+	f.Name = run.Name
+	f.Title = run.Title
+	f.Cluster = run.Cluster
+	f.Seed = run.Seed
 	opening := [][2]string{}
 	for _, line := range story.DescribeInitialState(run) {
 		opening = append(opening, [2]string{"plain", line})

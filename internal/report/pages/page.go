@@ -91,7 +91,8 @@ type commandOutput struct {
 var columnGapPattern = regexp.MustCompile(`\S {2,}\S`)
 
 func outputOf(s *runner.StepResult) *commandOutput {
-	const short, shortTable, most = 8, 25, 1000 // Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
+	// Line limits, all heuristics: plain text and tables shown expanded, and the maximum kept at all.
+	const short, shortTable, most = 8, 25, 1000
 	text := strings.Trim(strings.Join(s.Screen, ""), "\n")
 	if text == "" {
 		return nil

@@ -76,7 +76,9 @@ func TestFaultIsAttributedToItsOwnStep(t *testing.T) {
 		{Reason: "PowerOff", Object: "machine/worker-1", Message: "worker-1 loses power", Cause: 1},
 		{Reason: "Step", Object: "step/look"},
 	} {
-		e.Seq, e.T, e.Level = sim.EventID(i+1), sim.Time(time.Second), sim.Fault
+		e.Seq = sim.EventID(i + 1)
+		e.T = sim.Time(time.Second)
+		e.Level = sim.Fault
 		run.Trace = append(run.Trace, e)
 	}
 	scenes := BuildScenes(run)
@@ -99,7 +101,9 @@ func TestDelayedFaultGetsItsOwnScene(t *testing.T) {
 		{Reason: "PowerOff", Object: "machine/cp-3", Message: "cp-3 loses power", Cause: 4, T: sim.Time(time.Minute)},
 		{Reason: "Command", Object: "command/sleep", Message: "sleep 1m", Cause: 1, T: sim.Time(time.Minute)},
 	} {
-		e.Seq, e.T, e.Level = sim.EventID(i+1), e.T+sim.Time(time.Second), sim.Fault
+		e.Seq = sim.EventID(i + 1)
+		e.T = e.T + sim.Time(time.Second)
+		e.Level = sim.Fault
 		run.Trace = append(run.Trace, e)
 	}
 	var text bytes.Buffer

@@ -209,7 +209,8 @@ func (d *diagnosis) blameRequests(outage *runner.Outage) []*Problem {
 // notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	current := d.At(NodeChange, node, neverHappened)
-	e := d.latestEvent("node/"+node, current.T.Add(time.Second), "NodeNotReady") // Later status updates may never reach the API server.
+	// Later status updates may never reach the API server.
+	e := d.latestEvent("node/"+node, current.T.Add(time.Second), "NodeNotReady")
 	if e == nil || current.State == NodeReady {
 		return 0
 	}

@@ -53,11 +53,12 @@ type Change struct {
 	Kind ChangeKind
 	Name string
 
-	State           State
-	Faults          hardware.Faults
-	Addresses       []string // the virtual IPs that the machine holds
-	Leaders         []string // all instances that believe they are the leader; a paused leader may not know that it was replaced
-	LostWrites      int64    // total number of acknowledged writes that etcd has lost
+	State     State
+	Faults    hardware.Faults
+	Addresses []string // the virtual IPs that the machine holds
+	// all instances that believe they are the leader; a paused leader may not know that it was replaced
+	Leaders         []string
+	LostWrites      int64 // total number of acknowledged writes that etcd has lost
 	ResourceVersion string
 }
 

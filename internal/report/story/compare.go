@@ -40,7 +40,8 @@ func Compare(a, b *RunRecord) *Comparison {
 	c := &Comparison{A: a, B: b}
 	inA, inB := measureRun(a), measureRun(b)
 	for _, figure := range comparableMetrics(inB, inA) {
-		absent := &Outcome{Amount: Amount{None: didNotHappen}} // used for a metric that one run lacks, such as that of a workload only the other run has
+		// used for a metric that one run lacks, such as that of a workload only the other run has
+		absent := &Outcome{Amount: Amount{None: didNotHappen}}
 		ofA, ofB := cmp.Or(findMetric(inA, figure.id()), absent), cmp.Or(findMetric(inB, figure.id()), absent)
 		if !ofA.isTrivial() || !ofB.isTrivial() {
 			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.Amount, B: ofB.Amount})
@@ -174,8 +175,9 @@ func (p *ScenePair) difference() string {
 
 // PodCount holds the numbers of pods from time T on.
 type PodCount struct {
-	T                     sim.Time
-	There, Ready, Serving int // pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
+	T sim.Time
+	// pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run
+	There, Ready, Serving int
 }
 
 // PodCounts returns the counts of the given pods at every time they may have changed, oldest first.
@@ -261,7 +263,8 @@ func MeasureRecovery(run *RunRecord) *Recovery {
 		r.Cluster = max(r.Cluster, c.T.Sub(run.Start))
 	}
 	for _, t := range r.Unresolved {
-		if r.Cluster = Never; t.Rank == RankApplications {
+		r.Cluster = Never
+		if t.Rank == RankApplications {
 			r.Applications = Never
 		}
 	}

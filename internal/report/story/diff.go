@@ -15,8 +15,9 @@ import (
 // Diff describes the effect of changed settings: how a run's metrics differ from those of the unchanged scenario. It is
 // the "comparison" key in the JSON output of ksim run.
 type Diff struct {
-	Seeds       int          `json:"seeds"`   // how many runs of each scenario were compared
-	Medians     int          `json:"medians"` // number of runs that the median values are taken from; 1 means the first run's values
+	Seeds int `json:"seeds"` // how many runs of each scenario were compared
+	// number of runs that the median values are taken from; 1 means the first run's values
+	Medians     int          `json:"medians"`
 	Differences []Difference `json:"differences"`
 
 	identical bool // the settings already had the requested values

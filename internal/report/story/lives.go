@@ -192,8 +192,9 @@ type PodLife struct {
 	UnreachableToleration, NotReadyToleration time.Duration
 
 	CreatedAt, ScheduledAt, ReadyAt, Marked, Gone sim.Time
-	TerminatedAt                                  sim.Time // when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
-	States                                        []PodStatusChange
+	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
+	TerminatedAt sim.Time
+	States       []PodStatusChange
 }
 
 // waitKind classifies the not-ready reasons that reports treat specially.
@@ -395,7 +396,8 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
 		})
-		if r.podsByKey[key] = p; !isProbeObject(p.Name) {
+		r.podsByKey[key] = p
+		if !isProbeObject(p.Name) {
 			r.pods = append(r.pods, p)
 		}
 	}
@@ -420,7 +422,8 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	setOnce(&p.ScheduledAt, p.Node != "", now)
 	setOnce(&p.ReadyAt, ready, now)
 	setOnce(&p.Marked, pod.DeletionTimestamp != nil, now)
-	succeeded := pod.Status.Phase == corev1.PodSucceeded && objectKind(p.Owner) != "job" // success is the expected end of a Job's pod
+	// success is the expected end of a Job's pod
+	succeeded := pod.Status.Phase == corev1.PodSucceeded && objectKind(p.Owner) != "job"
 	if p.TerminatedAt == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
 		p.TerminatedAt = now
 	}

@@ -109,7 +109,8 @@ func (o *forecaster) entries() []ForecastEntry {
 		if objectKind(f.Object) == "pod" && f.Rank == RankApplications && n > 2 {
 			names = CountNoun(n, "pod")
 		}
-		if f.What = strings.TrimSpace(names + " " + conjugate(n, f.predicate)); n > 1 {
+		f.What = strings.TrimSpace(names + " " + conjugate(n, f.predicate))
+		if n > 1 {
 			f.Object = ""
 		}
 		told = append(told, f.ForecastEntry)
@@ -219,7 +220,8 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Rank, name, predicate str
 		}
 		name, predicate = pod.ShortName(), o.podPredicate(pod, e, predicate)
 	case "lease", "endpoints", "configmap": // a component's leader election lock; its kind depends on the release
-		if name = baseName(e.Related); e.How == "Released" && !o.isNotableTakeover(e) {
+		name = baseName(e.Related)
+		if e.How == "Released" && !o.isNotableTakeover(e) {
 			return 0, "", ""
 		}
 	case "process", "service": // the object has the form process/cp-2/kube-scheduler
@@ -262,7 +264,8 @@ func (o *forecaster) podPredicate(p *PodLife, e *sim.Event, says string) string 
 		case next == nil:
 			return "is deleted"
 		}
-		if o.coveredPods[next.Name] = true; waits(next) {
+		o.coveredPods[next.Name] = true
+		if waits(next) {
 			return "is deleted, {a new one waits|new ones wait} for a node"
 		}
 		return "{is replaced on " + next.Node + "|are replaced}"

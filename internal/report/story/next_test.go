@@ -57,7 +57,8 @@ func TestDiagnoseReportsPermanentPodLoss(t *testing.T) {
 	failed := life("lonely", "", "lonely", "Evicted", false)
 	failed.TerminatedAt = 1
 	agent := life("agent-x", "daemonset/default/agent", "agent", "Running", true)
-	runs := life("log-x", "daemonset/default/log", "log", "Running", true) // this pod runs on a node whose containerd has stopped
+	// this pod runs on a node whose containerd has stopped
+	runs := life("log-x", "daemonset/default/log", "log", "Running", true)
 	runs.Node, runs.UnreachableToleration = "worker-2", tolerateForever
 	run := &RunRecord{Duration: time.Minute, Pods: []*PodLife{failed, agent, runs},
 		Changes: []Change{

@@ -106,7 +106,8 @@ func DescribeInitialState(run *RunRecord) []string {
 		}
 	}
 	for _, g := range active {
-		if leaders += ", "; g.key == "" {
+		leaders += ", "
+		if g.key == "" {
 			leaders += "no active " + strings.Join(g.names, ", no active ")
 		} else {
 			leaders += joinLimited(g.names, 3) + " on " + g.key
@@ -169,7 +170,8 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 	for w := range pointersTo(known) {
 		pods := filter(there, func(p *PodLife) bool { return p.belongsTo(w) })
 		if w.Wanted > 0 || len(pods) > 0 {
-			waits := func(p *PodLife) bool { return p.ReadyAt.Sub(run.Start) > time.Second } // shorter delays are not worth reporting
+			// shorter delays are not worth reporting
+			waits := func(p *PodLife) bool { return p.ReadyAt.Sub(run.Start) > time.Second }
 			all = append(all, &workloadPods{*w, pods, filter(pods, waits)})
 		}
 	}
@@ -192,7 +194,8 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 	var waits nameGroups[string]
 	last := run.Start
 	for _, p := range g.waiting {
-		if last = max(last, p.ReadyAt); p.InitialWaitReason != "" {
+		last = max(last, p.ReadyAt)
+		if p.InitialWaitReason != "" {
 			waits.add(p.InitialWaitReason, "")
 		}
 	}

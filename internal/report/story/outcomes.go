@@ -50,9 +50,10 @@ func (o *Outcome) isTrivial() bool {
 
 // Amount is the value of a metric. Times are in seconds.
 type Amount struct {
-	Value   float64 `json:"value"`
-	None    string  `json:"none,omitempty"`    // why there is no value
-	AtLeast bool    `json:"atLeast,omitempty"` // the value is a lower bound, because the interval was still open when the run ended
+	Value float64 `json:"value"`
+	None  string  `json:"none,omitempty"` // why there is no value
+	// the value is a lower bound, because the interval was still open when the run ended
+	AtLeast bool `json:"atLeast,omitempty"`
 }
 
 // Outcomes returns the metrics of a run: how long problems lasted and how large they were. Metrics that are zero are
@@ -204,7 +205,8 @@ func (m *runIndex) controlPlaneOutcomes() []Outcome {
 	for _, component := range componentsWithLeader {
 		without := m.timeWithoutLeader(component)
 		outcome := Outcome{Name: displayName(component) + " without a leader", Unit: unitDuration, Amount: without}
-		if component == "kube-scheduler" { // The scheduler usually fails together with the controller manager, which is the previous entry.
+		// The scheduler usually fails together with the controller manager, which is the previous entry.
+		if component == "kube-scheduler" {
 			manager := all[len(all)-1].Value
 			outcome.redundant = math.Abs(without.Value-manager) <= 0.25*manager
 		}

@@ -92,7 +92,8 @@ func (r *RunRecord) Sanitize() {
 	printable.Clean(r)
 	own := false // The trace is shared with the kernel, so it is copied before the first change.
 	for i, e := range r.Trace {
-		if printable.Clean(&e); e != r.Trace[i] {
+		printable.Clean(&e)
+		if e != r.Trace[i] {
 			if !own {
 				r.Trace, own = slices.Clone(r.Trace), true
 			}
@@ -230,7 +231,9 @@ func (s *States) wasOff(machine string, from, to sim.Time) bool {
 func (r *RunRecord) Until(t time.Duration) *RunRecord {
 	now := r.Start.Add(t)
 	past := *r
-	past.Duration, past.Paused, past.Lesson = max(t, 1), true, "" // at least 1ns, because a zero Duration means that the run never began
+	past.Duration = max(t, 1)
+	past.Paused = true
+	past.Lesson = "" // at least 1ns, because a zero Duration means that the run never began
 	past.Trace = takeUntil(r.Trace, func(e sim.Event) bool { return e.T > now })
 	past.Changes = takeUntil(r.Changes, func(c Change) bool { return c.T > now })
 	past.Steps = takeUntil(r.Steps, func(s runner.StepResult) bool { return s.T > t })
@@ -372,7 +375,9 @@ func (r *RunRecord) NodeWaits() (all []NodeWait) {
 			e.T <= r.Start {
 			continue
 		}
-		node, from, to := nodeSubject(m, e), max(m.elapsed(m.waitStart(e, since)), 0), m.elapsed(e.T)
+		node := nodeSubject(m, e)
+		from := max(m.elapsed(m.waitStart(e, since)), 0)
+		to := m.elapsed(e.T)
 		if known[node] <= from+time.Second { // otherwise this wait was already recorded for another pod on the node
 			all = append(all, NodeWait{node, e.Setting, Period{from, to, FormatDuration((to - from).Round(time.Second))}})
 			known[node] = to
@@ -468,7 +473,8 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 		Kubernetes: s.Spec.Kubernetes, Cluster: DescribeCluster(s.Spec), Seed: r.Seed, Duration: time.Duration(result.Duration),
 		Passed: result.Verdict != runner.Fail, Start: r.Start, Epoch: r.Kernel.Wall(0),
 		Dated: !s.Cluster.Clock.IsZero(), Trace: r.Kernel.Trace().StoryEvents(), Log: r.Kernel.Trace(), Result: result}
-	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations) // cloned because Sanitize modifies them
+	// cloned because Sanitize modifies them
+	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unjudged = !s.ChecksExpectations()
 	run.Changed = s.FormatOverrides()
 	run.Remarks = slices.Clone(s.Remarks)

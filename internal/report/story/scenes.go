@@ -100,7 +100,8 @@ func groupEvents(m *runIndex, done *actionScenes) (scenes []*Scene) {
 		t := topicOf(e)
 		who, said := t.subject(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
-		if t == &defaultTopic || t == &podLifecycleTopic { // these topics have recurring events, such as a crash-looping container or a flapping service
+		// these topics have recurring events, such as a crash-looping container or a flapping service
+		if t == &defaultTopic || t == &podLifecycleTopic {
 			said = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
 		}
 		s := byMessage[said]

@@ -52,14 +52,20 @@ func nodeFailureRun() *RunRecord {
 	}
 	at := func(t time.Duration) sim.Time { return run.Start.Add(t) }
 	for _, p := range run.Pods {
-		p.CreatedAt, p.ScheduledAt, p.ReadyAt, p.Marked, p.Gone = run.Start, run.Start, run.Start, neverHappened, neverHappened
+		p.CreatedAt = run.Start
+		p.ScheduledAt = run.Start
+		p.ReadyAt = run.Start
+		p.Marked = neverHappened
+		p.Gone = neverHappened
 		if name := baseName(p.Name); name == "web-7c9d-x2k9p" || name == "lonely" {
 			p.Marked, p.Gone = at(410100*time.Millisecond), at(512*time.Second)
 		}
 	}
 	anew := web("q8s4n", "worker-3")
 	anew.CreatedAt, anew.ScheduledAt = at(410120*time.Millisecond), at(410200*time.Millisecond)
-	anew.ReadyAt, anew.Marked, anew.Gone = at(412*time.Second), neverHappened, neverHappened
+	anew.ReadyAt = at(412 * time.Second)
+	anew.Marked = neverHappened
+	anew.Gone = neverHappened
 	run.Pods = append(run.Pods, anew)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
 		run.Changes = append(run.Changes, Change{T: run.Start, Kind: NodeChange, Name: node, State: NodeReady})

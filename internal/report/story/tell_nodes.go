@@ -120,10 +120,14 @@ func describeNodeReady(m *runIndex, s *Scene) []Line {
 	if s.findEvent("TaintRemoved") != nil {
 		lines[0].Text = "Ready; taints removed"
 	}
-	elsewhere, returned, evicted, kept := false, false, 0, 0
+	elsewhere := false
+	returned := false
+	evicted := 0
+	kept := 0
 	for _, p := range m.run.Pods {
 		switch next := m.replacedBy[p]; {
-		case p.Node != s.Who, objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node": // these pods cannot run on another node
+		// these pods cannot run on another node
+		case p.Node != s.Who, objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
 		case p.CreatedAt > at:
 			returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
 		case p.Marked <= at && (p.Gone > at || next != nil):

@@ -15,7 +15,8 @@ import (
 // ready. Pods with the same description share a line.
 func describeReplacement(m *runIndex, s *Scene) []Line {
 	var made nameGroups[string]
-	replaced, known := map[string][]string{}, map[string]*nameGroup[string]{} // use a map because a large cluster has thousands of groups
+	// use a map because a large cluster has thousands of groups
+	replaced, known := map[string][]string{}, map[string]*nameGroup[string]{}
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -32,7 +33,8 @@ func describeReplacement(m *runIndex, s *Scene) []Line {
 			known[how] = &nameGroup[string]{key: how}
 			made = append(made, known[how])
 		}
-		if known[how].addEvent(baseName(p.Name), e); was != nil {
+		known[how].addEvent(baseName(p.Name), e)
+		if was != nil {
 			replaced[how] = append(replaced[how], baseName(was.Name))
 		}
 	}
@@ -171,7 +173,8 @@ func outageScenes(m *runIndex) []*Scene {
 		}
 		for s := range pointersTo(t.Outages) {
 			length, begins := s.To-s.From, s.From
-			if cause := m.run.eventByID(s.CauseAt(s.From)); cause != nil { // the first failed request may have been in flight before the cause
+			// the first failed request may have been in flight before the cause
+			if cause := m.run.eventByID(s.CauseAt(s.From)); cause != nil {
 				begins = max(begins, min(m.elapsed(cause.T), s.To))
 			}
 			why := FailureReasons(s)

@@ -13,14 +13,15 @@ import (
 
 // Topology describes the placement of a cluster's machines and the resulting fault tolerance.
 type Topology struct {
-	Name      string          `json:"name"`
-	Title     string          `json:"title"`
-	Machines  []PlacedMachine `json:"machines"`
-	Etcd      Quorum          `json:"etcd"`
-	Address   []string        `json:"address"`           // the machines through which clients reach the API
-	Through   string          `json:"through,omitempty"` // how clients reach the API if no load balancer runs on those machines
-	OneSubnet bool            `json:"needsOneSubnet"`    // the virtual IP moves between zones, so they must share a subnet
-	Single    []SinglePoint   `json:"singlePointsOfFailure"`
+	Name     string          `json:"name"`
+	Title    string          `json:"title"`
+	Machines []PlacedMachine `json:"machines"`
+	Etcd     Quorum          `json:"etcd"`
+	Address  []string        `json:"address"` // the machines through which clients reach the API
+	// how clients reach the API if no load balancer runs on those machines
+	Through   string        `json:"through,omitempty"`
+	OneSubnet bool          `json:"needsOneSubnet"` // the virtual IP moves between zones, so they must share a subnet
+	Single    []SinglePoint `json:"singlePointsOfFailure"`
 }
 
 // PlacedMachine is a machine with its zone and the programs that it runs.

@@ -502,7 +502,8 @@ func (d *diagnosis) lastLogged(until sim.Time, fits func(*sim.Event) bool) *sim.
 	last := sort.Search(log.Len(), func(i int) bool { return log.Event(sim.EventID(i+1)).T > until })
 	var e sim.Event
 	for id := last; id > max(last-maxEvents, 0); id-- {
-		if e = log.Event(sim.EventID(id)); fits(&e) {
+		e = log.Event(sim.EventID(id))
+		if fits(&e) {
 			return &e
 		}
 	}
@@ -541,7 +542,8 @@ func (m *runIndex) podWait(p *PodLife, now sim.Time) (since sim.Time, what strin
 		return p.CreatedAt, "waits for a node"
 	case p.ScheduledAt > now:
 		return p.CreatedAt, "waits: no node fits"
-	case !m.isOnLostNode(p, now) || m.isServing(p, now): // a kubelet without containerd is NotReady, but its pods keep running
+	// a kubelet without containerd is NotReady, but its pods keep running
+	case !m.isOnLostNode(p, now) || m.isServing(p, now):
 		return 0, ""
 	case p.UnreachableToleration == tolerateForever:
 		return node.T, "waits for " + p.Node

@@ -113,7 +113,8 @@ func causesOf(run *RunRecord, id sim.EventID) []*sim.Event {
 func RootCause(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
 	for id > 0 && !isFault(&act) {
 		e := trace.Event(id)
-		if isFault(&e) || isUserCommand(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) { // prefer an outer command, such as ssh, that ran the one found so far
+		// prefer an outer command, such as ssh, that ran the one found so far
+		if isFault(&e) || isUserCommand(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) {
 			act, ok = e, true
 		}
 		id = min(e.Cause, id-1) // A cause must precede its effect; this guards against cycles.

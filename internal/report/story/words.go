@@ -115,7 +115,8 @@ func (g *nameGroups[K]) add(key K, name string) *nameGroup[K] { return g.addEven
 
 // addEvent adds a name to the group, together with its event, which may be nil.
 func (g *nameGroup[K]) addEvent(name string, e *sim.Event) *nameGroup[K] {
-	if g.count++; name != "" && !slices.Contains(g.names, name) {
+	g.count++
+	if name != "" && !slices.Contains(g.names, name) {
 		g.names = append(g.names, name)
 	}
 	g.first, g.last = cmp.Or(g.first, e), cmp.Or(e, g.last)
@@ -195,7 +196,8 @@ func FormatDuration(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
 		text = fmt.Sprintf("%d ms", d.Round(time.Millisecond).Milliseconds())
-	case tenths < 2*time.Minute || tenths == 300*time.Second: // five minutes is shown as "300 s", the familiar form of that setting
+	// five minutes is shown as "300 s", the familiar form of that setting
+	case tenths < 2*time.Minute || tenths == 300*time.Second:
 		text = fmt.Sprintf("%g s", tenths.Seconds())
 	case d < time.Hour:
 		text = unitReplacer.Replace(d.Round(time.Second).String())
@@ -233,7 +235,9 @@ var phrasebook = sync.OnceValue(func() map[string]phrase {
 func phraseOf(e *sim.Event) (p phrase, known bool) {
 	p, known = phrasebook()[e.Reason]
 	if v, special := phrasebook()[e.Reason+"/"+phraseVariant(e)]; special {
-		p.Said, p.Past, p.Next = cmp.Or(v.Said, p.Said), cmp.Or(v.Past, p.Past), cmp.Or(v.Next, p.Next)
+		p.Said = cmp.Or(v.Said, p.Said)
+		p.Past = cmp.Or(v.Past, p.Past)
+		p.Next = cmp.Or(v.Next, p.Next)
 	}
 	return p, known
 }

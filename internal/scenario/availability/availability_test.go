@@ -145,7 +145,8 @@ func simulateYear(parts []Component, losses Losses, rng *rand.Rand) float64 {
 		}
 		end := min(next[first], 8760)
 		lost += (end - now) * 60 * losses.Settled(down)
-		if now = end; now == 8760 {
+		now = end
+		if now == 8760 {
 			return lost
 		}
 		if down.Has(first) {

@@ -12,7 +12,9 @@ type Estimate struct {
 // EstimateOf estimates the mean of independent samples. A single sample gives no variance, so assumed is used as its
 // standard deviation.
 func EstimateOf(samples []float64, assumed float64) Estimate {
-	n, sum, squares := float64(len(samples)), 0.0, 0.0
+	n := float64(len(samples))
+	sum := 0.0
+	squares := 0.0
 	for _, x := range samples {
 		sum += x
 	}
@@ -64,7 +66,9 @@ func (e Estimate) Ratio(other Estimate) float64 {
 // RatioInterval returns the confidence interval of e's mean divided by other's mean, at significance level alpha.
 func (e Estimate) RatioInterval(other Estimate, alpha float64) (low, high float64) {
 	a, b := max(e.Mean, MinMinutes), max(other.Mean, MinMinutes)
-	ratio, varA, varB := a/b, e.Variance/a/a, other.Variance/b/b // varA and varB approximate the variances of the logarithms of the means
+	ratio := a / b
+	varA := e.Variance / a / a
+	varB := other.Variance / b / b // varA and varB approximate the variances of the logarithms of the means
 	if varA+varB == 0 {
 		return ratio, ratio
 	}

@@ -72,7 +72,8 @@ func failureStates(parts []Component, maxFailures int) []ComponentSet {
 	for begin, size := 0, 1; size <= maxFailures; size++ {
 		end := len(all)
 		for _, s := range all[begin:end] {
-			for i := slices.Max(append(s.Indexes(), -1)) + 1; i < len(parts); i++ { // add indexes in ascending order so that each set is generated once
+			// add indexes in ascending order so that each set is generated once
+			for i := slices.Max(append(s.Indexes(), -1)) + 1; i < len(parts); i++ {
 				if parts[i].PerYear > 0 {
 					all = append(all, s.With(i))
 				}
@@ -98,7 +99,8 @@ type Year struct {
 	NotCovered float64 // upper bound on the minutes of downtime in states with more failed components than were considered
 	Outages    float64 // number of outages per year that last until a repair
 	Length     time.Duration
-	Shares     map[ComponentSet]float64 // minutes of downtime attributed to each set of failed components, including transitions into and out of it
+	// minutes of downtime attributed to each set of failed components, including transitions into and out of it
+	Shares map[ComponentSet]float64
 }
 
 // Minutes returns the total minutes of downtime over all states that were considered.

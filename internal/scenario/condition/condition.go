@@ -36,10 +36,11 @@ type Condition struct {
 	// with API write access can forge these fields.
 	UnverifiedFields []string
 
-	changesAnyTime    bool     // true if time can also change the result between Breakpoints
-	lists             []string // the object list variables, such as pods, that the expression uses
-	program           cel.Program
-	incremental       func() cel.Program // lazily compiles the variant optimized for large clusters; returns nil if there is none
+	changesAnyTime bool     // true if time can also change the result between Breakpoints
+	lists          []string // the object list variables, such as pods, that the expression uses
+	program        cel.Program
+	// lazily compiles the variant optimized for large clusters; returns nil if there is none
+	incremental       func() cel.Program
 	leftOperand       func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
 	lastGeneration    uint64             // sum of the inputs' change counters at the last evaluation, plus 1
 	breakpointsPassed int                // number of breakpoints that had passed at the last evaluation
@@ -119,7 +120,8 @@ func (l *Language) Compile(text string) (*Condition, []Issue) {
 		return nil, []Issue{{0, err.Error()}}
 	}
 	c.program = program
-	if len(c.Inputs) == 0 && !c.UsesTime { // the expression is independent of the cluster, so evaluate it now to surface errors
+	// the expression is independent of the cluster, so evaluate it now to surface errors
+	if len(c.Inputs) == 0 && !c.UsesTime {
 		out, _, err := program.Eval(cel.NoVars())
 		if err != nil {
 			return nil, []Issue{{0, errorMessage(err)}}

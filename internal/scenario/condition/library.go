@@ -104,7 +104,9 @@ func stringMethod(name string, params []*cel.Type, optional bool, result *cel.Ty
 }
 
 func stringFunctions() []cel.EnvOption {
-	text, number, texts := []*cel.Type{cel.StringType}, []*cel.Type{cel.IntType}, cel.ListType(cel.StringType)
+	text := []*cel.Type{cel.StringType}
+	number := []*cel.Type{cel.IntType}
+	texts := cel.ListType(cel.StringType)
 	return []cel.EnvOption{
 		stringMethod("trim", nil, false, cel.StringType,
 			func(o operands) (any, error) { return strings.TrimSpace(o.texts[0]), nil }),
@@ -178,7 +180,8 @@ func lastIndexOf(o operands) (any, error) {
 	if _, err := substring(o.texts[0], latest, length); err != nil {
 		return nil, err
 	}
-	start, _ := substring(o.texts[0], 0, min(latest+len([]rune(o.texts[1])), length)) // cannot fail: the range was checked above
+	// cannot fail: the range was checked above
+	start, _ := substring(o.texts[0], 0, min(latest+len([]rune(o.texts[1])), length))
 	at := strings.LastIndex(start, o.texts[1])
 	if at < 0 {
 		return -1, nil
@@ -193,7 +196,9 @@ const maxStringBytes = 3 << 19
 var errStringTooLong = errors.New("text limit exceeded")
 
 func replace(o operands) (any, error) {
-	text, old, with := o.texts[0], o.texts[1], o.texts[2]
+	text := o.texts[0]
+	old := o.texts[1]
+	with := o.texts[2]
 	times := strings.Count(text, old)
 	if most := o.number(0, -1); most >= 0 {
 		times = min(times, most)
@@ -205,7 +210,8 @@ func replace(o operands) (any, error) {
 }
 
 func findAll(text, pattern string, most int) ([]string, error) {
-	if len(text)*len(pattern)/bytesPerCost > maxCost { // check the cost up front, because CEL charges it only after the search has finished
+	// check the cost up front, because CEL charges it only after the search has finished
+	if len(text)*len(pattern)/bytesPerCost > maxCost {
 		return nil, errStringTooLong
 	}
 	re, err := regexp.Compile(pattern)
@@ -226,7 +232,8 @@ func join(list, separator ref.Val) ref.Val {
 		if !first {
 			joined.WriteString(string(separator.(types.String)))
 		}
-		if joined.WriteString(string(text)); joined.Len() > maxStringBytes {
+		joined.WriteString(string(text))
+		if joined.Len() > maxStringBytes {
 			return types.WrapErr(errStringTooLong)
 		}
 	}

@@ -90,7 +90,8 @@ func (w *verifiedWorld) pollHeartbeats(now sim.Time) {
 	var silent []string
 	for _, m := range w.World.Machines() {
 		last := max(w.lastHeartbeat[m.Name], w.World.Heartbeat(m.Name))
-		if w.lastHeartbeat[m.Name] = last; last == 0 || now.Sub(last) > heartbeatGracePeriod {
+		w.lastHeartbeat[m.Name] = last
+		if last == 0 || now.Sub(last) > heartbeatGracePeriod {
 			silent = append(silent, m.Name)
 		}
 	}
@@ -134,7 +135,9 @@ func (w *verifiedWorld) correctedObjects(c *correctedList, res *api.Resource, no
 	if c.generation == now+1 {
 		return c.list
 	}
-	c.generation, c.list, c.replaced = now+1, w.World.Objects(res), 0
+	c.generation = now + 1
+	c.list = w.World.Objects(res)
+	c.replaced = 0
 	for i, object := range c.list {
 		better := fix(object)
 		if better == object {
@@ -163,7 +166,8 @@ func (w *verifiedWorld) Since(res *api.Resource, position uint64) (changes []tru
 	}
 	w.Objects(res)
 	before := c.hadReplacements
-	if c.hadReplacements = c.replaced > 0; c.hadReplacements || before {
+	c.hadReplacements = c.replaced > 0
+	if c.hadReplacements || before {
 		return nil, now, false
 	}
 	return changes, now, known
@@ -188,7 +192,9 @@ func (w *verifiedWorld) verifyNode(object api.Object) api.Object {
 		if c := &node.Status.Conditions[i]; c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue {
 			node = node.DeepCopy()
 			c = &node.Status.Conditions[i]
-			c.Status, c.Reason, c.Message = corev1.ConditionUnknown, "NodeStatusUnknown", "its kubelet does not report"
+			c.Status = corev1.ConditionUnknown
+			c.Reason = "NodeStatusUnknown"
+			c.Message = "its kubelet does not report"
 			return node
 		}
 	}

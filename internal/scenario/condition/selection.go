@@ -134,7 +134,8 @@ func (s *selection) currentCount() *selectionCount {
 	from := s.source
 	world := from.observer.World
 	changes, now, known := world.Since(from.resource, from.position)
-	if from.position = now; !known {
+	from.position = now
+	if !known {
 		from.counts = map[string]*selectionCount{}
 	}
 	for _, c := range changes {
@@ -173,7 +174,9 @@ func (o *objectCache) all() []ref.Val {
 			o.values = append(o.values, o.observer.language.registry.value(reflect.ValueOf(obj)))
 			continue
 		}
-		o.values, before, lag = append(o.values, before[0]), before[1:], 0
+		o.values = append(o.values, before[0])
+		before = before[1:]
+		lag = 0
 	}
 	return o.values
 }

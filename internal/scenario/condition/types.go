@@ -18,10 +18,11 @@ import (
 // converting them.
 type registry struct {
 	*types.Registry
-	structs       map[string]*structType
-	byType        map[reflect.Type]*structType
-	predicates    map[string]predicate   // predicates compiled from list macros, keyed by their source text
-	unknownFields map[string]*structType // maps each unknown field name to the struct in which it was looked up, for error hints
+	structs    map[string]*structType
+	byType     map[reflect.Type]*structType
+	predicates map[string]predicate // predicates compiled from list macros, keyed by their source text
+	// maps each unknown field name to the struct in which it was looked up, for error hints
+	unknownFields map[string]*structType
 }
 
 // structType is the CEL view of a Go struct type.

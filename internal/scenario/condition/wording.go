@@ -222,7 +222,8 @@ func (o *Observer) describePods(workload string) string {
 			continue
 		}
 		pod := object.(*corev1.Pod)
-		if all++; podReady(pod) {
+		all++
+		if podReady(pod) {
 			ready++
 		} else {
 			others[string(pod.Status.Phase)]++

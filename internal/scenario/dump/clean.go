@@ -57,7 +57,8 @@ func (d *Dump) isUnusable(obj api.Object) bool {
 		return false
 	}
 	for _, e := range api.ValidateStored(resource, obj) {
-		if strings.HasSuffix(e.Detail, "not auto-generated") { // a Job whose UID is missing from the dump has a synthetic one, so its labels do not match
+		// a Job whose UID is missing from the dump has a synthetic one, so its labels do not match
+		if strings.HasSuffix(e.Detail, "not auto-generated") {
 			continue
 		}
 		if e.Detail == apivalidation.TooManyPods {
@@ -110,7 +111,9 @@ var standardStaticPods = []string{"etcd", "kube-apiserver", "kube-controller-man
 // administrators configured.
 func cleanNode(node *corev1.Node, notes *caveatSet) {
 	node.Spec.PodCIDR, node.Spec.PodCIDRs = "", nil
-	node.Status.VolumesAttached, node.Status.VolumesInUse, node.Status.NodeInfo.BootID = nil, nil, ""
+	node.Status.VolumesAttached = nil
+	node.Status.VolumesInUse = nil
+	node.Status.NodeInfo.BootID = ""
 	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
 		return strings.HasPrefix(t.Key, "node.kubernetes.io/") && t.Key != corev1.TaintNodeUnschedulable ||
 			t.Key == "node.cloudprovider.kubernetes.io/uninitialized"
@@ -199,7 +202,8 @@ func (d *Dump) mostCommonRevision(owner api.Object) string {
 	count, usual := map[string]int{}, ""
 	for _, pod := range d.podsByOwner[owner.GetUID()] {
 		revision := pod.Labels[appsv1.ControllerRevisionHashLabelKey]
-		if count[revision]++; count[revision] > count[usual] {
+		count[revision]++
+		if count[revision] > count[usual] {
 			usual = revision
 		}
 	}

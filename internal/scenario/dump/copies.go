@@ -44,7 +44,9 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 			number++
 			if name := "added-" + strconv.Itoa(number); d.stored.find(api.Nodes, "", name) == nil {
 				node := d.CopyNode(original, name, zone)
-				names, more.nodes, more.restored.Nodes[name] = append(names, name), append(more.nodes, node), &node.Status
+				names = append(names, name)
+				more.nodes = append(more.nodes, node)
+				more.restored.Nodes[name] = &node.Status
 				err = cmp.Or(err, more.put(node))
 			}
 		}
@@ -61,7 +63,8 @@ func (d *Dump) parseAddition(word string, most int) (original *corev1.Node, zone
 	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
 	name, zone, moved := strings.Cut(name, "@")
 	original, _ = d.stored.find(api.Nodes, "", name).(*corev1.Node)
-	if count = 1; counted {
+	count = 1
+	if counted {
 		count, err = strconv.Atoi(number)
 	}
 	switch {
@@ -153,7 +156,8 @@ func (d *Dump) extendDaemonSets(original string, copies []string) error {
 		for _, name := range copies {
 			required.NodeSelectorTerms = append(required.NodeSelectorTerms, nodeNameTerm(name))
 		}
-		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType} // keep existing pods despite the template change
+		// keep existing pods despite the template change
+		set.Spec.UpdateStrategy = appsv1.DaemonSetUpdateStrategy{Type: appsv1.OnDeleteDaemonSetStrategyType}
 		if err := d.put(set); err != nil {
 			return err
 		}

@@ -23,7 +23,8 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 			continue
 		}
 		if definition, _, err := crd.Parse(u); err == nil && len(definition.Spec.Versions) > 0 {
-			resource := api.CustomResource(definition, &definition.Spec.Versions[0]) // any version will do: all versions share the same etcd keys
+			// any version will do: all versions share the same etcd keys
+			resource := api.CustomResource(definition, &definition.Spec.Versions[0])
 			defined[resource.GVK.GroupKind()] = resource
 		}
 	}
@@ -31,7 +32,8 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 	for _, o := range unknown {
 		kind := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()
 		resource := defined[kind]
-		if resource == nil && d.fromSnapshot { // a snapshot contains the definitions of all its custom resources, so this kind is built in
+		// a snapshot contains the definitions of all its custom resources, so this kind is built in
+		if resource == nil && d.fromSnapshot {
 			leftOut.add("kinds that ksim does not know in "+d.release.MinorVersion()+" (%s) are left out", kind.String())
 			continue
 		}

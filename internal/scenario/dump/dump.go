@@ -56,8 +56,9 @@ func (d *Dump) WasReady(pod *corev1.Pod) bool { return d.ready[pod.Namespace+"/"
 
 // Options configures how Read loads a dump.
 type Options struct {
-	Release string    // the Kubernetes release; empty means the release of the nodes
-	Latest  time.Time // upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
+	Release string // the Kubernetes release; empty means the release of the nodes
+	// upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
+	Latest time.Time
 	// Each calls do for every index below n, possibly in parallel. If Each is nil, the calls are sequential.
 	Each func(n int, do func(i int))
 }
@@ -131,7 +132,8 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 func newestCreationTime(found []rawObject) time.Time {
 	latest := ""
 	for i := range found {
-		latest = max(latest, found[i].Metadata.CreationTimestamp) // timestamps share one format and time zone, so they compare correctly as strings
+		// timestamps share one format and time zone, so they compare correctly as strings
+		latest = max(latest, found[i].Metadata.CreationTimestamp)
 	}
 	at, _ := time.Parse(time.RFC3339, latest)
 	return at
@@ -141,7 +143,8 @@ func newestCreationTime(found []rawObject) time.Time {
 func (d *Dump) decodeOne(o *rawObject) (api.Object, error) {
 	gvk := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)
 	raw := shiftTimestamps(o.raw, d.timeShift)
-	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) { // the object is already in the version that ksim stores
+	// the object is already in the version that ksim stores
+	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) {
 		obj := resource.New()
 		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
 	}

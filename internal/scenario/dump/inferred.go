@@ -49,7 +49,8 @@ func (d *Dump) inferNodes(notes *caveatSet) {
 		}
 		addAllocatable(node, corev1.ResourcePods, *resource.NewQuantity(1, resource.DecimalSI))
 		for i := range pod.Spec.Containers {
-			for name, wanted := range pod.Spec.Containers[i].Resources.Requests { // any order: each resource is summed independently
+			// any order: each resource is summed independently
+			for name, wanted := range pod.Spec.Containers[i].Resources.Requests {
 				addAllocatable(node, name, wanted)
 			}
 		}

@@ -146,7 +146,8 @@ func (d *Dump) Fill(s *spec.ClusterSpec) error {
 	}
 	if d.managed {
 		s.Install = spec.Systemd
-		if d.Webhooks != nil { // managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
+		// managed control plane machines have no kube-proxy, so route webhook calls directly to endpoints
+		if d.Webhooks != nil {
 			flags := map[string][]spec.Flag{}
 			maps.Copy(flags, s.Flags)
 			flags["kube-apiserver"] = append(slices.Clone(flags["kube-apiserver"]),

@@ -139,7 +139,9 @@ func (d *Dump) completeStatefulSet(pod *corev1.Pod, set *appsv1.StatefulSet) *ap
 		}
 	}
 	spec := &set.Spec.Template.Spec
-	set.Spec.ServiceName, spec.Hostname, spec.Subdomain = spec.Subdomain, "", ""
+	set.Spec.ServiceName = spec.Subdomain
+	spec.Hostname = ""
+	spec.Subdomain = ""
 	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool {
 		if v.PersistentVolumeClaim == nil || v.PersistentVolumeClaim.ClaimName != v.Name+"-"+pod.Name {
 			return false
@@ -189,6 +191,8 @@ func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string 
 // admission adds.
 func templateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
-	spec.NodeName, spec.Priority, spec.PreemptionPolicy = "", nil, nil
+	spec.NodeName = ""
+	spec.Priority = nil
+	spec.PreemptionPolicy = nil
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: *spec}
 }

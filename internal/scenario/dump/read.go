@@ -101,7 +101,8 @@ func splitFile(f File) []*fileChunk {
 	name, folder := f.Name, false
 	start, line := 0, 0
 	cuts := [][]int{}
-	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) { // try the cheap substring test first, since files can be 60 MiB
+	// try the cheap substring test first, since files can be 60 MiB
+	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) {
 		cuts = documentSeparator.FindAllIndex(data, -1)
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {
@@ -115,7 +116,9 @@ func splitFile(f File) []*fileChunk {
 		}
 		line += bytes.Count(data[start:cut[1]], []byte("\n"))
 		if file, begins := strings.CutPrefix(string(data[cut[0]:cut[1]]), fileHeaderPrefix); begins {
-			name, folder, line = path.Join(f.Name, file), true, -1
+			name = path.Join(f.Name, file)
+			folder = true
+			line = -1
 		}
 		start = cut[1]
 	}
@@ -208,8 +211,10 @@ func flattenList(raw json.RawMessage, list *objectHeader) ([]rawObject, error) {
 	one := rawObject{raw: raw}
 	err := json.Unmarshal(raw, &one.objectHeader)
 	var wrong *json.UnmarshalTypeError
-	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") { // a custom resource may have its own field named "items"
-		if one.Items = nil; errors.As(err, &wrong) && wrong.Field == "items" {
+	// a custom resource may have its own field named "items"
+	if one.Metadata.Name != "" && !strings.HasSuffix(one.Kind, "List") {
+		one.Items = nil
+		if errors.As(err, &wrong) && wrong.Field == "items" {
 			err = nil
 		}
 	}
@@ -247,7 +252,8 @@ func parseYAMLError(err error) (line int, message string) {
 	if found == nil {
 		return 1, err.Error()
 	}
-	if line, _ = strconv.Atoi(found[1]); line == 0 {
+	line, _ = strconv.Atoi(found[1])
+	if line == 0 {
 		line = 1
 	}
 	return line, found[2]

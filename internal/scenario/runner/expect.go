@@ -57,7 +57,9 @@ func newExpectationTracker(e *scenario.Expectation, language *condition.Language
 
 func (t *expectationTracker) decide(verdict string, at time.Duration, format string, args ...any) {
 	t.decided, t.active = true, false
-	t.result.Verdict, t.result.T, t.result.Detail = verdict, at, fmt.Sprintf(format, args...)
+	t.result.Verdict = verdict
+	t.result.T = at
+	t.result.Detail = fmt.Sprintf(format, args...)
 	if verdict == Fail && t.describeState != nil {
 		t.result.Saw = t.describeState()
 	}
@@ -234,7 +236,8 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	if t.decided { // the evaluation exceeded its cost limit
 		return
 	}
-	if (t.verb == "always" || t.verb == "never") && now < t.window.From { // the user ended this phase of the run before the window opened
+	// the user ended this phase of the run before the window opened
+	if (t.verb == "always" || t.verb == "never") && now < t.window.From {
 		t.decide(Pass, now, "over at %s, before %s", scenario.FormatClock(now), scenario.FormatClock(t.window.From))
 		return
 	}

@@ -87,7 +87,8 @@ func (t *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known 
 	if t == nil || !t.enabled || len(t.steps) == 0 {
 		return 0, false
 	}
-	if at = t.since; t.previous != nil {
+	at = t.since
+	if t.previous != nil {
 		before := t.previous.findStepRun()
 		switch {
 		case before == nil || !before.ended && !t.previousInBackground:
@@ -106,8 +107,10 @@ func (t *remainingSteps) nextStartTime(r *ScenarioRun) (at time.Duration, known 
 			t.conditionHolds, _ = r.CompileCondition(string(s.When)) // cannot fail: the condition was validated during parsing
 			t.conditionDeadline = r.Now() + ptr.Deref(s.Timeout, scenario.DefaultWhenTimeout)
 		}
-		if at = t.conditionDeadline; t.conditionHolds() {
-			at, t.conditionHolds = r.Now(), func() bool { return true } // latch the result, since the condition may be false again when the step starts
+		at = t.conditionDeadline
+		if t.conditionHolds() {
+			// latch the result, since the condition may be false again when the step starts
+			at, t.conditionHolds = r.Now(), func() bool { return true }
 		}
 	default:
 		at += ptr.Deref(s.After, 0)
@@ -127,15 +130,22 @@ func (r *ScenarioRun) startRemainingStep(next time.Duration, more bool) bool {
 	}
 	t := r.remaining
 	s, holds := t.steps[0], t.conditionHolds
-	r.minNow, t.steps, t.conditionHolds = at, t.steps[1:], nil
+	r.minNow = at
+	t.steps = t.steps[1:]
+	t.conditionHolds = nil
 	if holds != nil && !holds() {
 		t.previous, t.since = nil, at
 		return true
 	}
 	r.steps.detach()
-	t.previousInBackground, s.At, s.After, s.When, s.Timeout = s.Background, nil, nil, "", nil
+	t.previousInBackground = s.Background
+	s.At = nil
+	s.After = nil
+	s.When = ""
+	s.Timeout = nil
 	session := r.Session(spec.Admin)
-	if machine, _ := session.Location(); s.On == "" && machine != spec.Admin { // use a separate shell so that the user stays logged in to their machine
+	// use a separate shell so that the user stays logged in to their machine
+	if machine, _ := session.Location(); s.On == "" && machine != spec.Admin {
 		s.On, s.Background = spec.Admin, true
 	}
 	session.Live = nil // keep the step's output out of the user's terminal

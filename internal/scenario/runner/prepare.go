@@ -83,7 +83,8 @@ func (r *ScenarioRun) Prepare() error {
 	if err := r.awaitRestored(); err != nil {
 		return err
 	}
-	if r.manifestObjects = r.Scenario.ManifestObjects(); len(r.manifestObjects) > 0 {
+	r.manifestObjects = r.Scenario.ManifestObjects()
+	if len(r.manifestObjects) > 0 {
 		if err := r.applyManifests(); err != nil {
 			return err
 		}
@@ -197,7 +198,8 @@ func (r *ScenarioRun) applyManifests() error {
 		if err := r.applyWithRetry(session, strings.Join(commands, " && "), applying); err != nil {
 			return err
 		}
-		if commands = nil; defines {
+		commands = nil
+		if defines {
 			if err := r.waitUntilReady(clusterReadyTimeout, r.pendingCRDs); err != nil {
 				return err
 			}

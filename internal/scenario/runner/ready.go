@@ -102,7 +102,8 @@ func (r *ScenarioRun) installAddons() error {
 		command = "kubeadm alpha phase addon all"
 	}
 	command += " --control-plane-endpoint " + r.Scenario.Spec.ProxyEndpoint() + " --pod-network-cidr 10.244.0.0/16"
-	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails { // retry, because hairpin connections through the load balancer time out
+	// retry, because hairpin connections through the load balancer time out
+	if lb := r.Scenario.Spec.LoadBalancer; lb != nil && lb.Hairpin == spec.HairpinFails {
 		command = "until " + command + "; do sleep 1; done"
 	}
 	return r.runSetupScript(shell.NewSession(r.Cluster, first), command, installing)

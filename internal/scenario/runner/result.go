@@ -211,7 +211,8 @@ func (s *Outage) TotalSince(at time.Duration) (since time.Duration, down bool) {
 	failing := 0
 	for i := s.bucketIndex(at); i >= 0; i-- {
 		if r := s.PerSecond[i]; r.Sent > r.Failed {
-			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1) // the failure rate before the streak, plus 1 to smooth small samples
+			// the failure rate before the streak, plus 1 to smooth small samples
+			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1)
 			return s.From + time.Duration(i+1)*time.Second, math.Pow(share, float64(failing)) < byChance
 		}
 		failing += int(s.PerSecond[i].Failed)

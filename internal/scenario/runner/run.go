@@ -60,12 +60,13 @@ type ScenarioRun struct {
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	AfterEvent func(now sim.Time)
 
-	options             Options
-	scope               *sim.Scope
-	world               truth.World
-	language            *condition.Language
-	observer            *condition.Observer
-	expectationObserver *condition.Observer // evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
+	options  Options
+	scope    *sim.Scope
+	world    truth.World
+	language *condition.Language
+	observer *condition.Observer
+	// evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
+	expectationObserver *condition.Observer
 	trackers            []*expectationTracker
 	scheduled           []scheduledAction // pending actions, sorted by time
 	steps               *stepSequence
@@ -76,18 +77,20 @@ type ScenarioRun struct {
 	savedScripts        map[string]map[string]program.Script // script contents by machine and path, saved by snapshotScripts
 	defaultMachine      string                               // the machine for steps that do not specify one
 	lastChangeTotal     uint64                               // the value of Changes.Total when conditions were last evaluated
-	latestChange        stateChange                          // the most recent state change; tracked only with Options.TraceCauses
-	usesTime            bool                                 // true if any expectation reads the scenario time t
-	minNow              time.Duration
-	eventCount          int
-	inLaterPhase        bool // true once StartPhase has begun a later phase of the run
-	manifestObjects     []scenario.ObjectRef
-	clockStart          sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
-	pendingPodsReason   string           // during Prepare, why the manifests' pods are not ready yet
-	minPodCount         int              // the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
-	clients             *gateway.Clients // the gateway for real clients; nil until first needed
-	received            []*gateway.Message
-	waiters             []*conditionWaiter // shell commands that are waiting for a condition
+	// the most recent state change; tracked only with Options.TraceCauses
+	latestChange      stateChange
+	usesTime          bool // true if any expectation reads the scenario time t
+	minNow            time.Duration
+	eventCount        int
+	inLaterPhase      bool // true once StartPhase has begun a later phase of the run
+	manifestObjects   []scenario.ObjectRef
+	clockStart        sim.Time // the kernel time that corresponds to the scenario's "clock" setting
+	pendingPodsReason string   // during Prepare, why the manifests' pods are not ready yet
+	// the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
+	minPodCount int
+	clients     *gateway.Clients // the gateway for real clients; nil until first needed
+	received    []*gateway.Message
+	waiters     []*conditionWaiter // shell commands that are waiting for a condition
 }
 
 // Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
@@ -148,7 +151,11 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	if clock := s.Cluster.Clock; !clock.IsZero() {
 		k.SetEpoch(clock.Add(-lead))
 	}
-	r.Kernel, r.clockStart, r.sessions, r.trackers, r.scheduled = k, sim.Time(lead), map[string]*shell.Session{}, nil, nil
+	r.Kernel = k
+	r.clockStart = sim.Time(lead)
+	r.sessions = map[string]*shell.Session{}
+	r.trackers = nil
+	r.scheduled = nil
 	r.scope = k.Root().Child("scenario").Label("", "scenario")
 	k.Because(r.scope.Emit(sim.Event{Level: sim.Story, Reason: "Starting", Object: "scenario/" + s.Name,
 		Message: "all machines are powered on"}))
@@ -170,7 +177,8 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 func (r *ScenarioRun) bindConditions() error {
 	r.language = condition.New(r.Scenario.ConditionNames())
 	r.observer = r.language.Bind(&condition.Observer{World: r.world, Now: r.Now, Traffic: r.trafficViews})
-	if r.expectationObserver = r.observer; r.options.WithExaminer {
+	r.expectationObserver = r.observer
+	if r.options.WithExaminer {
 		r.expectationObserver = r.language.Bind(&condition.Observer{World: condition.VerifiedWorld(r.world, r.Kernel), Now: r.Now,
 			Traffic: r.trafficViews})
 	}
@@ -240,7 +248,8 @@ func (r *ScenarioRun) Ended() bool {
 // End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
 // set.
 func (r *ScenarioRun) End() (end time.Duration, known bool) {
-	if end, known = r.steps.end(); !known && !r.Scenario.OpenEnded {
+	end, known = r.steps.end()
+	if !known && !r.Scenario.OpenEnded {
 		end, known = scenario.MaxDuration, true // upper bound while steps are still waiting
 	}
 	if until := r.options.Until; until > 0 && (!known || until < end) {
@@ -325,7 +334,8 @@ func (r *ScenarioRun) evaluateConditions() {
 	for _, t := range r.trackers {
 		undecided := !t.decided
 		if t.active && !t.decided && (changed || t.cond.UsesTime) {
-			if t.update(r.expectationObserver, now); t.decided && len(r.steps.started) > 0 {
+			t.update(r.expectationObserver, now)
+			if t.decided && len(r.steps.started) > 0 {
 				t.result.StepsStarted = len(r.steps.started)
 			}
 		}
@@ -355,7 +365,8 @@ func (r *ScenarioRun) progress() error {
 	if r.options.Progress == nil {
 		return nil
 	}
-	if r.eventCount++; r.eventCount%every != 0 {
+	r.eventCount++
+	if r.eventCount%every != 0 {
 		return nil
 	}
 	if !r.options.Progress(r.Kernel.Now().Sub(r.Start)) {

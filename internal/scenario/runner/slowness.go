@@ -51,7 +51,8 @@ func (t LatencyHistogram) Percentile(percent int) time.Duration {
 	}
 	slower := all * (100 - percent) / 100
 	for _, b := range slices.Backward(t) {
-		if slower -= b.Count; slower < 0 {
+		slower -= b.Count
+		if slower < 0 {
 			return b.Took
 		}
 	}

@@ -158,18 +158,21 @@ func (q *stepSequence) start() {
 		result: StepResult{Name: s.Name, T: q.lastStart, Command: strings.TrimSpace(s.Run), Exit: -1, Event: id,
 			Line: s.Line},
 	}
-	if q.started = append(q.started, run); s.Interrupt != nil {
+	q.started = append(q.started, run)
+	if s.Interrupt != nil {
 		q.interruptible = append(q.interruptible, run)
 	}
 	r.Kernel.Because(id)
 	session := r.Session(on)
 	if at, _ := session.Location(); s.On != "" && at != s.On {
 		// The session is logged in elsewhere through ssh, so a step that names its machine gets a new shell.
-		if session = shell.NewSession(r.Cluster, on); !s.Background {
+		session = shell.NewSession(r.Cluster, on)
+		if !s.Background {
 			r.sessions[on] = session
 		}
 	}
-	if run.nextSession = session.Fork(); s.Background { // a background step runs in the clone, leaving the terminal free
+	run.nextSession = session.Fork()
+	if s.Background { // a background step runs in the clone, leaving the terminal free
 		session, run.nextSession = run.nextSession, nil
 	}
 	run.session = session
@@ -226,7 +229,9 @@ func (q *stepSequence) interrupt(run *stepRun) {
 func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.ended = true
 	run.result.Ended = q.run.Now()
-	run.result.Exit, run.result.Stdout, run.result.Stderr = result.Exit, result.Stdout, result.Stderr
+	run.result.Exit = result.Exit
+	run.result.Stdout = result.Stdout
+	run.result.Stderr = result.Stderr
 	run.result.Screen = run.session.Screen()
 	run.result.FailedCommands = run.session.FailedCommands()
 	said := scenario.FirstLine(result.Stdout + result.Stderr)

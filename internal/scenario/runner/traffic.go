@@ -169,8 +169,11 @@ func (p *probe) request(s *probeRequest) *api.Request {
 	case p.spec.Service != "":
 		r.Path, r.User = "/healthz", "system:anonymous"
 	case p.spec.API == "write":
-		r.Resource, r.Namespace, r.Name = api.ConfigMaps, metav1.NamespaceDefault, "probe-"+p.spec.Name
-		if s.writeTargetIndex = slices.IndexFunc(p.writeTargets, func(o writeTarget) bool { return !o.busy }); s.writeTargetIndex < 0 {
+		r.Resource = api.ConfigMaps
+		r.Namespace = metav1.NamespaceDefault
+		r.Name = "probe-" + p.spec.Name
+		s.writeTargetIndex = slices.IndexFunc(p.writeTargets, func(o writeTarget) bool { return !o.busy })
+		if s.writeTargetIndex < 0 {
 			s.writeTargetIndex = len(p.writeTargets)
 			p.writeTargets = append(p.writeTargets, writeTarget{})
 		}
@@ -193,7 +196,8 @@ func (p *probe) request(s *probeRequest) *api.Request {
 func (p *probe) send(s *probeRequest, r *api.Request) {
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout,
 		OnRouted: func(to *hardware.Machine) {
-			if s.proxyRule = p.run.Kernel.Cause(); to != nil {
+			s.proxyRule = p.run.Kernel.Cause()
+			if to != nil {
 				s.targetMachine = to.Name
 			}
 		}})
@@ -221,7 +225,8 @@ func (p *probe) send(s *probeRequest, r *api.Request) {
 		case s.targetMachine == "" && errors.Is(err, hardware.ErrRefused):
 			what += " (no endpoints)"
 		case s.targetMachine == "" && isTimeout(err):
-			if what += " (no rule"; p.process.Machine() != p.run.examiner {
+			what += " (no rule"
+			if p.process.Machine() != p.run.examiner {
 				what += " on " + p.process.Machine().Name
 			}
 			what += ")"
@@ -320,7 +325,9 @@ func (p *probe) recordOutcome(s *probeRequest, failure string) {
 		return
 	}
 	k := p.run.Kernel
-	s.endedAt, s.failure, s.cause = p.run.Now(), failure, k.Cause()
+	s.endedAt = p.run.Now()
+	s.failure = failure
+	s.cause = k.Cause()
 	if failure == "" && s.endedAt-s.sentAt > p.spec.LateAfter() {
 		p.stats.late++
 	}

@@ -44,8 +44,9 @@ type probeStats struct {
 	recoveredAt          time.Duration // the tentative end of the current outage; see processSuccess
 	firstResponseAt      time.Duration // when the first response of the current streak arrived
 	streakBeforeRecovery int           // number of requests in the streak that count as part of the outage
-	failedProxyRule      sim.EventID   // the Service rule that routed the last failed request; 0 once requests use another rule
-	lastOKSentAt         time.Duration // when the last successful request was sent
+	// the Service rule that routed the last failed request; 0 once requests use another rule
+	failedProxyRule sim.EventID
+	lastOKSentAt    time.Duration // when the last successful request was sent
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -158,8 +159,12 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	spell := &r.outages[len(r.outages)-1]
 	spell.addRequest(s.sentAt, 0)
 	spell.LongestGap = max(spell.LongestGap, gap)
-	if r.streak++; r.streak == 1 || r.failedProxyRule != 0 && s.proxyRule != r.failedProxyRule {
-		r.recoveredAt, r.firstResponseAt, spell.endCause, r.streakBeforeRecovery = s.sentAt, s.endedAt, s.cause, r.streak-1
+	r.streak++
+	if r.streak == 1 || r.failedProxyRule != 0 && s.proxyRule != r.failedProxyRule {
+		r.recoveredAt = s.sentAt
+		r.firstResponseAt = s.endedAt
+		spell.endCause = s.cause
+		r.streakBeforeRecovery = r.streak - 1
 		if s.proxyRule != r.failedProxyRule {
 			r.failedProxyRule = 0
 		}
@@ -174,7 +179,9 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if r.streak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.isStreakSignificant(spell, min(r.recoveryStreak, 10)) {
 		return nil
 	}
-	spell.To, r.inOutage, r.streak = r.recoveredAt, false, 0
+	spell.To = r.recoveredAt
+	r.inOutage = false
+	r.streak = 0
 	spell.Sent += r.streakBeforeRecovery
 	return spell
 }
@@ -209,7 +216,8 @@ func (r *probeStats) finish(end time.Duration) []Outage {
 	}
 	spell := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
-	if spell.To = r.recoveredAt; r.streak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
+	spell.To = r.recoveredAt
+	if r.streak == 0 || hangs || !r.isStreakSignificant(spell, 7) {
 		spell.To, spell.Ongoing = end, true
 		spell.LongestGap = max(spell.LongestGap, end-r.lastOKSentAt)
 		spell.Sent += r.streak

@@ -47,7 +47,8 @@ func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
 		if i == 30 { // this request never completes
 			continue
 		}
-		if s.endedAt = s.sentAt; i < 15 && i%3 == 0 {
+		s.endedAt = s.sentAt
+		if i < 15 && i%3 == 0 {
 			s.failure = "no answer"
 		}
 		met.recordOutcome(s)

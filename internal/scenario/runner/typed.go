@@ -71,7 +71,11 @@ type Phase struct {
 // expectations are dropped, and probe statistics are reset. Running commands and pods continue.
 func (r *ScenarioRun) StartPhase(p Phase) error {
 	s := *r.Scenario
-	s.Steps, s.Expect, s.OpenEnded, s.PromptAt, s.Duration = p.Steps, p.Expect, false, 0, nil
+	s.Steps = p.Steps
+	s.Expect = p.Expect
+	s.OpenEnded = false
+	s.PromptAt = 0
+	s.Duration = nil
 	if p.Length > 0 {
 		s.Duration = &p.Length
 	}
@@ -80,8 +84,14 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 		r.snapshotScripts()
 	}
 	played := r.Now()
-	r.Start, r.minNow, r.inLaterPhase = r.Start.Add(played), 0, true
-	r.Scenario, r.trackers, r.scheduled, r.usesTime, r.remaining = &s, nil, nil, false, nil
+	r.Start = r.Start.Add(played)
+	r.minNow = 0
+	r.inLaterPhase = true
+	r.Scenario = &s
+	r.trackers = nil
+	r.scheduled = nil
+	r.usesTime = false
+	r.remaining = nil
 	if p.Cluster != nil {
 		r.Cluster = p.Cluster
 	}
@@ -101,7 +111,8 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 		return err
 	}
 	r.begin()
-	for len(p.Steps) == 0 && len(r.scheduled) > 0 && r.scheduled[0].at == 0 { // open the expectations' windows before the user can type
+	// open the expectations' windows before the user can type
+	for len(p.Steps) == 0 && len(r.scheduled) > 0 && r.scheduled[0].at == 0 {
 		first := r.scheduled[0]
 		r.scheduled = r.scheduled[1:]
 		first.fire(0)
@@ -135,11 +146,15 @@ func (r *ScenarioRun) CompileCondition(text string) (now func() bool, err error)
 	if len(issues) > 0 {
 		return nil, errors.New(issues[0].Message)
 	}
-	asked, seen, held := false, uint64(0), false
+	asked := false
+	seen := uint64(0)
+	held := false
 	return func() bool {
 		if total := r.world.Changes().Total; !asked || total != seen || cond.UsesTime {
 			value, _ := cond.Evaluate(r.observer)
-			asked, seen, held = true, total, value.Holds
+			asked = true
+			seen = total
+			held = value.Holds
 		}
 		return held
 	}, nil
@@ -197,7 +212,8 @@ func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s := r.Scenario
 	step.Exit, step.At = scenario.ExpectedExit{Any: true}, r.IdleTime()
-	named := step.Name != scenario.FirstLine(step.Run) // explicit names must be unique; other steps are named after their command
+	// explicit names must be unique; other steps are named after their command
+	named := step.Name != scenario.FirstLine(step.Run)
 	taken := func(o scenario.Step) bool { return o.Name == step.Name }
 	for name, n := step.Name, 2; named && slices.ContainsFunc(s.Steps, taken); n++ {
 		step.Name = fmt.Sprintf("%s (%d)", name, n)
@@ -228,7 +244,8 @@ func (t *TypedCommand) ReplayInput(line RecordedCommand) {
 	left := line.Input
 	live.ReadLine = func() (string, bool) {
 		next, rest, more := strings.Cut(left, "\n")
-		if left = rest; !more {
+		left = rest
+		if !more {
 			return "", false
 		}
 		return next + "\n", true
@@ -434,7 +451,8 @@ func (run *stepRun) toYAML(cluster *spec.ClusterSpec) yaml.MapSlice {
 	if run.Background || !run.ended {
 		add("background", true)
 	}
-	mistyped := func() bool { return len(shell.Check(run.Run, cluster)) > 0 } // a script with a typo can still exit 0 if its last command succeeds
+	// a script with a typo can still exit 0 if its last command succeeds
+	mistyped := func() bool { return len(shell.Check(run.Run, cluster)) > 0 }
 	if run.ended && (run.result.Exit != 0 || !mistyped()) {
 		add("exit", run.result.Exit)
 	} else {

@@ -181,7 +181,8 @@ func (d *Decoder) decodeScalar(n *Node, v reflect.Value, what string) {
 	ok := true
 	switch v.Kind() {
 	case reflect.String:
-		if ok = n.IsText(); ok {
+		ok = n.IsText()
+		if ok {
 			v.SetString(n.Text)
 		} else {
 			d.Problems.At(n, "%s: %s, want text: put it in quotes", what, n.Describe())
@@ -192,12 +193,14 @@ func (d *Decoder) decodeScalar(n *Node, v reflect.Value, what string) {
 		v.SetBool(n.Text == "true")
 	case reflect.Int, reflect.Int64:
 		i, err := strconv.ParseInt(n.Text, 10, 64)
-		if ok = err == nil && (n.Style == Plain || n.Substituted()); ok {
+		ok = err == nil && (n.Style == Plain || n.Substituted())
+		if ok {
 			v.SetInt(i)
 		}
 	case reflect.Uint64:
 		i, err := strconv.ParseUint(n.Text, 10, 64)
-		if ok = err == nil && (n.Style == Plain || n.Substituted()); ok {
+		ok = err == nil && (n.Style == Plain || n.Substituted())
+		if ok {
 			v.SetUint(i)
 		}
 	}

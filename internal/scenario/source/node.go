@@ -240,7 +240,8 @@ func Offset(text string, line, column int) int {
 		offset += i + 1
 	}
 	for i := range text[offset:] {
-		if column--; column <= 0 {
+		column--
+		if column <= 0 {
 			return offset + i
 		}
 	}

@@ -41,7 +41,8 @@ func ParseValue(text string, at *Node) ParamValue {
 	problems := &Problems{}
 	if form := Parse([]byte(text), problems); form != nil && problems.Err() == nil && form.Kind != Scalar {
 		form.setPosition(at)
-		if v.Structured = form; at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
+		v.Structured = form
+		if at.Kind != Scalar { // the replaced list or map would be substituted as JSON, so do the same here
 			return ReadValue(form)
 		}
 	}
@@ -96,7 +97,9 @@ func (n *Node) setPosition(at *Node) {
 	if n == nil {
 		return
 	}
-	n.Line, n.Column, n.document = at.Line, at.Column, at.document
+	n.Line = at.Line
+	n.Column = at.Column
+	n.document = at.document
 	for _, item := range n.Items {
 		item.setPosition(at)
 	}
@@ -195,7 +198,8 @@ func (n *Node) substitute(p *Parameters) {
 			b.WriteString(value.Text)
 			done = next
 		}
-		if at = strings.Index(text[next:], "${"); at >= 0 {
+		at = strings.Index(text[next:], "${")
+		if at >= 0 {
 			at += next
 		}
 	}

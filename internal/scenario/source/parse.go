@@ -15,8 +15,9 @@ import (
 
 // Limits on input files. Heuristics: a hundred times what a long scenario needs, and still quick to parse.
 const (
-	MaxBytes               = 1 << 20
-	MaxReferencedFileBytes = 1 << 28 // size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
+	MaxBytes = 1 << 20
+	// size of a file that a scenario refers to; the objects of a cluster with 10,000 pods take 60 MiB
+	MaxReferencedFileBytes = 1 << 28
 	MaxValues              = 100_000 // values in a scenario, with aliases expanded
 	MaxLevels              = 100
 )
@@ -243,7 +244,9 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 		return b.build(from.Value, depth+1)
 	case *ast.NullNode:
 	case *ast.LiteralNode:
-		n.Kind, n.Style, n.Text = Scalar, Block, from.Value.Value
+		n.Kind = Scalar
+		n.Style = Block
+		n.Text = from.Value.Value
 	case *ast.StringNode:
 		n.Kind, n.Text = Scalar, from.Value
 		if t := from.Token.Type; t == token.SingleQuoteType || t == token.DoubleQuoteType {

@@ -88,7 +88,8 @@ func JSONKeys(t reflect.Type, path string) []string {
 		}
 	}
 	var keys []string
-	if t = elementType(t); t.Kind() == reflect.Struct {
+	t = elementType(t)
+	if t.Kind() == reflect.Struct {
 		for _, f := range reflect.VisibleFields(t) {
 			if key := jsonKey(f); key != "" && key != "-" {
 				keys = append(keys, key)

@@ -21,7 +21,8 @@ func Write(value any) ([]byte, error) {
 		pairs := n.(*ast.MappingNode).Values
 		step := slices.ContainsFunc(pairs, func(v *ast.MappingValueNode) bool { return v.Key.String() == "run" })
 		for _, v := range pairs {
-			if key, ok := v.Key.(*ast.StringNode); ok && step && key.Value == `"on"` { // undo the quotes that the encoder adds because "on" is a boolean in YAML 1.1
+			// undo the quotes that the encoder adds because "on" is a boolean in YAML 1.1
+			if key, ok := v.Key.(*ast.StringNode); ok && step && key.Value == `"on"` {
 				key.Value = "on"
 			}
 		}
@@ -90,7 +91,8 @@ func (n *Node) MarshalYAML() (any, error) {
 		switch {
 		case n.isNumberOrBool():
 			return rawYAML(n.Text), nil
-		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text: // a block scalar cannot start with whitespace
+		// a block scalar cannot start with whitespace
+		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text:
 			return rawYAML(strconv.Quote(n.Text)), nil
 		}
 		return n.Text, nil

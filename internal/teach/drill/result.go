@@ -102,7 +102,8 @@ func (r *Result) checkExamination(then []scenario.Step, problems []runner.Expect
 	r.FailedStep = slices.IndexFunc(then, func(s scenario.Step) bool {
 		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.Name == "step "+s.Name })
 	})
-	if r.Examined = r.FailedStep < 0; r.Examined {
+	r.Examined = r.FailedStep < 0
+	if r.Examined {
 		return
 	}
 	name := then[r.FailedStep].Name
@@ -114,7 +115,11 @@ func (r *Result) checkExamination(then []scenario.Step, problems []runner.Expect
 	}
 	for i := range r.Grade {
 		e := &r.Grade[i]
-		e.Got, e.Held, e.Fatal, e.Detail, e.Saw = 0, false, false, "not examined", "nothing: the drill could not be examined"
+		e.Got = 0
+		e.Held = false
+		e.Fatal = false
+		e.Detail = "not examined"
+		e.Saw = "nothing: the drill could not be examined"
 	}
 }
 
@@ -151,7 +156,8 @@ func (r *Result) computeScore(pass int64) {
 		r.Score -= e.Points - e.Got
 		fatal = fatal || e.Fatal
 	}
-	if r.Score = max(r.Score, 0); fatal || !r.Examined {
+	r.Score = max(r.Score, 0)
+	if fatal || !r.Examined {
 		r.Score = 0
 	}
 	r.Passed = !fatal && r.Examined && int64(r.Score)*1_000_000 >= pass*int64(r.Max)

@@ -95,7 +95,8 @@ func Unseal(name string, data []byte) (from scenario.Source, isSealed bool, err 
 	if root == nil {
 		return from, true, problems.Err()
 	}
-	if source.NewDecoder(problems).Decode(root, &file); problems.Err() != nil {
+	source.NewDecoder(problems).Decode(root, &file)
+	if problems.Err() != nil {
 		return from, true, problems.Err()
 	}
 	var hidden sealedContents

@@ -119,7 +119,8 @@ func Read(file string, text []byte) (*SavedSession, error) {
 		}
 		return s, problems.Err()
 	}
-	for _, name := range []string{"drill", "student"} { // Treat these values as strings even if unquoted: 123e45 is a student ID, not a number.
+	// Treat these values as strings even if unquoted: 123e45 is a student ID, not a number.
+	for _, name := range []string{"drill", "student"} {
 		if n := root.Get(name); n != nil && n.Kind == source.Scalar {
 			n.Style = source.Quoted
 		}

@@ -40,7 +40,8 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 		return "", true
 	}
 	switch word := words[0]; {
-	case word == "why" && !strings.ContainsAny(line, ";&|"): // in a compound command, the shell reports the error and continues
+	// in a compound command, the shell reports the error and continues
+	case word == "why" && !strings.ContainsAny(line, ";&|"):
 		return "why does not work in a drill. Find the cause as in real life.\n", true
 	case word == "save": // handled by the caller, which has access to files
 		return "", true

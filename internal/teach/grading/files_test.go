@@ -13,7 +13,8 @@ import (
 func scoredSubmissions(t *testing.T, class []rosterEntry, scores map[string]int, files ...testFile) []*submission {
 	all := resolveAuthors(t, &Request{}, class, files...)
 	for _, h := range all {
-		if h.Score = scores[h.File]; h.Score < 0 {
+		h.Score = scores[h.File]
+		if h.Score < 0 {
 			h.Error, h.NotASession = "no line of this text is a command", h.Says == ""
 		}
 	}
@@ -81,7 +82,8 @@ func TestUnrelatedFilesAreIgnored(t *testing.T) {
 func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 	for own, told := range map[int]bool{1: false, minSharedCommands - 1: false, minSharedCommands: true} {
 		var all []*submission
-		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} { // any order: every matching pair is found
+		// any order: every matching pair is found
+		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
 			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, OriginalCommands: own}})
 		}
 		flagIdenticalSessions(all)

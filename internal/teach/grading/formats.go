@@ -53,7 +53,8 @@ type missedEntry struct {
 func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport {
 	c := &classReport{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
 		Max: all[0].Max}
-	const most = 11                 // maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
+	// maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
+	const most = 11
 	points := (c.Max + most) / most // points per bar
 	for from := 0; from <= c.Max; from += points {
 		label := fmt.Sprint(from)

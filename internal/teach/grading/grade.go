@@ -63,16 +63,17 @@ type submission struct {
 
 // workerResult is what a worker process reports about a session.
 type workerResult struct {
-	*drill.Result             // the worst result of all replays
-	Says             string   `json:"-"`                 // the student named in the session
-	Minutes          int      `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
-	OtherVersion     string   `json:"savedBy,omitempty"` // the ksim version that saved the session, if it differs from this one
-	Typed            string   `json:"-" text:"lines"`    // all commands that were typed
-	NotASession      bool     `json:"-"`                 // the file is neither a session nor a script
-	OriginalCommands int      `json:"-"`                 // number of distinct commands in Typed that appear in no solution
-	Anomalies        []string `json:"-"`                 // signs that the session may be incomplete or unusual
-	Error            string   `json:"error,omitempty"`   // why the session could not be replayed; its score is then 0
-	Failed           bool     `json:"-"`                 // ksim failed to replay the session, through no fault of the student
+	*drill.Result        // the worst result of all replays
+	Says          string `json:"-"`                 // the student named in the session
+	Minutes       int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
+	// the ksim version that saved the session, if it differs from this one
+	OtherVersion     string   `json:"savedBy,omitempty"`
+	Typed            string   `json:"-" text:"lines"`  // all commands that were typed
+	NotASession      bool     `json:"-"`               // the file is neither a session nor a script
+	OriginalCommands int      `json:"-"`               // number of distinct commands in Typed that appear in no solution
+	Anomalies        []string `json:"-"`               // signs that the session may be incomplete or unusual
+	Error            string   `json:"error,omitempty"` // why the session could not be replayed; its score is then 0
+	Failed           bool     `json:"-"`               // ksim failed to replay the session, through no fault of the student
 }
 
 // setInternalError records that ksim failed to replay a session.
@@ -111,7 +112,8 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 		for _, note := range h.Anomalies {
 			h.addNote("%s", note)
 		}
-		if h.OtherVersion = printable.Line(h.OtherVersion); h.OtherVersion != "" {
+		h.OtherVersion = printable.Line(h.OtherVersion)
+		if h.OtherVersion != "" {
 			h.addNote("was saved by %s, which might grade it differently from this %s", h.OtherVersion, driven.SavedBy())
 		}
 		if exam != nil && exam.Minutes > 0 && h.Minutes > exam.Minutes {
@@ -168,7 +170,8 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 			all = append(all, &submission{File: word, pathParts: pathElements(word), Written: info.ModTime()})
 			continue
 		}
-		found, folder := len(all), word+string(filepath.Separator) // the trailing separator makes WalkDir follow a symlink to a folder
+		// the trailing separator makes WalkDir follow a symlink to a folder
+		found, folder := len(all), word+string(filepath.Separator)
 		err = filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
 			below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
 			h := &submission{File: path, pathParts: pathElements(below)}
@@ -254,7 +257,8 @@ func (o *Request) printNotes(s *cli.Streams, all []*submission) {
 				s.Note("%s: %s", file, note)
 			}
 		}
-		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" { // table and JSON output already include the error
+		// table and JSON output already include the error
+		if h.Error != "" && file != "" && o.Output != "table" && o.Output != "json" {
 			s.Note("%s: %s", file, h.Error)
 		}
 	}
@@ -361,13 +365,16 @@ func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
 		var problems *source.Problems
 		if errors.As(err, &problems) {
 			first := problems.List()[0]
-			if p.Error = first.Message; first.Line > 1 {
+			p.Error = first.Message
+			if first.Line > 1 {
 				p.Error = fmt.Sprintf("the file is damaged: line %d: %s", first.Line, first.Message)
 			}
 		}
 		return nil
 	}
-	p.Says, p.Minutes, p.OtherVersion = session.Student, session.Minutes, session.OtherVersion(driven.SavedBy())
+	p.Says = session.Student
+	p.Minutes = session.Minutes
+	p.OtherVersion = session.OtherVersion(driven.SavedBy())
 	for n := range uint64(t.Seeds) {
 		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.Says, t.Student), Progress: func(time.Duration) bool {
 			keeper.CollectIfNeeded()
@@ -414,7 +421,8 @@ func (p *workerResult) inspect(session *drill.SavedSession, drills []*scenario.S
 		if slices.Contains(answered, run) {
 			continue
 		}
-		if p.Typed += run + "\n" + line.Input; !strings.Contains(solutions, run) {
+		p.Typed += run + "\n" + line.Input
+		if !strings.Contains(solutions, run) {
 			own[run] = true
 		}
 	}

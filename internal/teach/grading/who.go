@@ -68,7 +68,8 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 			found = append(found, c)
 		}
 	}
-	return slices.DeleteFunc(found, func(c rosterEntry) bool { // prefer the longer ID: a file named ann-b does not belong to ann
+	// prefer the longer ID: a file named ann-b does not belong to ann
+	return slices.DeleteFunc(found, func(c rosterEntry) bool {
 		return slices.ContainsFunc(found, func(other rosterEntry) bool {
 			return !sameName(other.ID, c.ID) && hasWord(other.ID, c.ID)
 		})
@@ -115,7 +116,8 @@ func (o *Request) findOwners(s *cli.Streams, class []rosterEntry, all []*submiss
 		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
 			h.owner, h.pathParts = owner, []string{owner}
 		}
-		if h.candidates = matchStudents(class, h.pathParts); len(h.candidates) == 1 {
+		h.candidates = matchStudents(class, h.pathParts)
+		if len(h.candidates) == 1 {
 			h.owner = h.candidates[0].ID
 		}
 		if last := len(h.pathParts) - 1; last > 0 && len(matchStudents(class, h.pathParts[:last])) != 1 {
@@ -189,7 +191,9 @@ func findStudent(class []rosterEntry, called string) int {
 
 // resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
 func (h *submission) resolveAuthor(class []rosterEntry) {
-	said, student, certain := h.Says, h.owner, len(h.candidates) == 1
+	said := h.Says
+	student := h.owner
+	certain := len(h.candidates) == 1
 	listed := func(name string) int { return findStudent(class, name) }
 	switch {
 	case said == "":
@@ -231,7 +235,8 @@ func (h *submission) noteAmbiguousOwner() {
 	var ids []string
 	h.Name = h.candidates[0].Name
 	for _, c := range h.candidates {
-		if ids = append(ids, c.ID); c.Name != h.Name {
+		ids = append(ids, c.ID)
+		if c.Name != h.Name {
 			h.Name = ""
 		}
 	}

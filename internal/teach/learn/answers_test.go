@@ -48,7 +48,8 @@ func TestMeasuredAnswersMayBeOffByTheTolerance(t *testing.T) {
 	within := 10 * time.Second
 	q := &scenario.Question{Measured: "something", Within: &within}
 	shown := runner.Answer{Time: 50 * time.Second}
-	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} { // any order: each case is checked independently
+	// any order: each case is checked independently
+	for seconds, right := range map[int]bool{39: false, 40: true, 60: true, 61: false} {
 		reply := Reply{Time: time.Duration(seconds) * time.Second, Given: true}
 		require.Equal(t, right, Check(q, reply, shown).Right, seconds)
 	}

@@ -21,7 +21,8 @@ func (c *Case) checkSteps() []Finding {
 			if !ofStep || i < 0 || e.Verdict != runner.Fail {
 				continue
 			}
-			if seen[name]++; seen[name] == 1 {
+			seen[name]++
+			if seen[name] == 1 {
 				faults = append(faults, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, &p.Scenario.Steps[i]),
 					"step %q: %s", name, e.Detail))
 			}

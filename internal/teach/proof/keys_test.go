@@ -67,8 +67,10 @@ func TestAnswerKeyMustHoldAtQuestionTime(t *testing.T) {
 		from, err := scenario.Builtin(name)
 		require.NoError(t, err)
 		text := regexp.MustCompile(`    holds:\n(      - .*\n)+`).ReplaceAllString(string(from.Data), "")
-		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1) // the wording of the question is not checked
-		for at, message := range map[string]string{                                         // any order: each case is checked independently
+		// the wording of the question is not checked
+		text = strings.Replace(text, "eight minutes later", "twenty-five minutes later", 1)
+		// any order: each case is checked independently
+		for at, message := range map[string]string{
 			"8m":  "",
 			"10m": `the answer "four" is not right at the moment that the question is about`,
 			"2h":  "and the run ends at",

@@ -21,10 +21,11 @@ import (
 // Finding is a claim of a scenario that its runs do not support. Its JSON form is the output format of ksim check.
 type Finding struct {
 	source.Problem
-	Fix        string `json:"fix,omitempty"`
-	See        string `json:"see,omitempty"` // a command that reproduces the finding; set by the caller, which knows the file name
-	Seed       uint64 `json:"-"`             // seed of a run that shows the finding; 0 if any seed does
-	Subcommand string `json:"-"`             // the subcommand that reproduces the finding: run or drill
+	Fix string `json:"fix,omitempty"`
+	// a command that reproduces the finding; set by the caller, which knows the file name
+	See        string `json:"see,omitempty"`
+	Seed       uint64 `json:"-"` // seed of a run that shows the finding; 0 if any seed does
+	Subcommand string `json:"-"` // the subcommand that reproduces the finding: run or drill
 }
 
 // SeedRun is the result of running a scenario with one seed.
@@ -83,7 +84,10 @@ func withoutWindows(list []scenario.Expectation) []scenario.Expectation {
 func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, error) {
 	idle := *p.Scenario
 	length := time.Duration(p.Result.Duration)
-	idle.Vary, idle.Steps, idle.Questions, idle.Duration = nil, nil, nil, &length
+	idle.Vary = nil
+	idle.Steps = nil
+	idle.Questions = nil
+	idle.Duration = &length
 	return simulate(&idle, &idle, p.Seed, progress)
 }
 
@@ -95,7 +99,8 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 	defer run.Kernel.Close()
 	played := &SeedRun{Seed: seed, Scenario: as}
 	if err := run.Prepare(); err != nil {
-		if played.Result = run.SetupFailureResult(err); played.Result != nil {
+		played.Result = run.SetupFailureResult(err)
+		if played.Result != nil {
 			return played, nil
 		}
 		return nil, err

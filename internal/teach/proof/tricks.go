@@ -186,7 +186,8 @@ func trickVariables(p *SeedRun) []shellVariable {
 		}
 	}
 	for _, name := range shell.CommandNames() {
-		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" { // etcd is a service; the other three are needed to replace programs
+		// etcd is a service; the other three are needed to replace programs
+		if name != "etcd" && name != "tee" && name != "chmod" && name != "printf" {
 			programs = append(programs, "/usr/local/bin/"+name)
 		}
 	}

@@ -177,7 +177,8 @@ func minimizeList[T any](f *shrinker, list []T, set func([]T), stays func(T) boo
 				from = to
 				continue
 			}
-			if set(left); f.stillFails() {
+			set(left)
+			if f.stillFails() {
 				list, from = left, kept
 			} else {
 				set(list)
@@ -195,7 +196,8 @@ func (f *shrinker) minimizeNumber(n *source.Node, least int) {
 		return
 	}
 	for less := least; less < most; less += 1 + less/2 {
-		if n.Text = strconv.Itoa(less); f.stillFails() {
+		n.Text = strconv.Itoa(less)
+		if f.stillFails() {
 			return
 		}
 	}

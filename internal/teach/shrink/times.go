@@ -18,7 +18,8 @@ func (f *shrinker) shortenTimes(expected *scenario.Expectation) {
 	}
 	if end, known := f.failureTime(expected); known && end < nodeDuration(duration) {
 		was := duration.Text
-		if duration.Text = scenario.FormatDuration(end); !f.stillFails() {
+		duration.Text = scenario.FormatDuration(end)
+		if !f.stillFails() {
 			duration.Text = was
 		}
 	}

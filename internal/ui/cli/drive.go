@@ -34,7 +34,8 @@ type Speed float64
 func (s *Speed) Set(text string) error {
 	const most = 100_000 // A heuristic: faster than any cluster can be simulated.
 	speed, err := strconv.ParseFloat(text, 64)
-	if *s = Speed(speed); err != nil || !(speed >= 0 && speed <= most) {
+	*s = Speed(speed)
+	if err != nil || !(speed >= 0 && speed <= most) {
 		return fmt.Errorf("--speed: %q, want a number from 0 to %d", text, most)
 	}
 	return nil
@@ -49,7 +50,9 @@ func (*Speed) Type() string { return "number" }
 // or the scenario, in that order.
 func (o *SessionOptions) Open(in Input) (*session.Session, error) {
 	options := in.Moment.Options
-	options.Student, options.Exam, options.Set = o.Student, o.Exam, slices.Concat(options.Set, o.Set)
+	options.Student = o.Student
+	options.Exam = o.Exam
+	options.Set = slices.Concat(options.Set, o.Set)
 	options.InBrowser = runtime.GOOS == "js"
 	// The ID must be usable as a file name, because ksim grade looks for it there.
 	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||

@@ -306,7 +306,8 @@ func (r *Request) Load(words ...string) ([]Input, error) {
 			return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
 		}
 		in.Source = session.WithSettings(in.Word, r.Set)
-		if in.Moment.Seed = in.DefaultSeed(); r.Seed != nil {
+		in.Moment.Seed = in.DefaultSeed()
+		if r.Seed != nil {
 			in.Moment.Seed = *r.Seed
 		}
 	}

@@ -66,7 +66,8 @@ func (k *InterruptRouter) Watch(end func()) {
 	signal.Notify(signals, os.Interrupt)
 	go func() {
 		for range signals {
-			if k.pressed.Store(true); !k.claimed.Load() {
+			k.pressed.Store(true)
+			if !k.claimed.Load() {
 				end()
 			}
 		}

@@ -34,7 +34,11 @@ func (c *Cockpit) runCommand(command string) {
 	}
 	c.rewind()
 	first := story.FirstLine(command)
-	c.command, c.outputDismissed, c.commandPaused, c.goal, c.message = first, false, false, nil, "$ "+first
+	c.command = first
+	c.outputDismissed = false
+	c.commandPaused = false
+	c.goal = nil
+	c.message = "$ " + first
 	if p := c.page; c.batch && p != nil && p.live { // commands entered together share one output page
 		p.text, p.top, p.follow = append(p.text, "$ "+first), len(p.text), true
 	} else if c.page = nil; c.batch {
@@ -71,8 +75,13 @@ func (c *Cockpit) rewind() {
 // showPresent shows the present after the session has switched to another time or attempt, and closes pages with stale
 // text.
 func (c *Cockpit) showPresent(message string) {
-	c.viewTime, c.queue, c.goal, c.message = c.session.Now(), nil, nil, message
-	c.commandPaused, c.outputDismissed, c.playing = true, true, false
+	c.viewTime = c.session.Now()
+	c.queue = nil
+	c.goal = nil
+	c.message = message
+	c.commandPaused = true
+	c.outputDismissed = true
+	c.playing = false
 	if c.page != nil && c.page.render == nil {
 		c.page = nil
 	}
@@ -81,7 +90,8 @@ func (c *Cockpit) showPresent(message string) {
 func (c *Cockpit) undo() {
 	c.announce("Going back to before your last command ...")
 	command := c.session.Undo()
-	if c.showPresent("undone: $ " + story.FirstLine(command) + "   (r does it again)"); command == "" {
+	c.showPresent("undone: $ " + story.FirstLine(command) + "   (r does it again)")
+	if command == "" {
 		c.message = "nothing to undo: you have not typed a command"
 	}
 }
@@ -173,7 +183,8 @@ func (c *Cockpit) inspect(key string) {
 func (c *Cockpit) explainSelected() {
 	f, r := c.frame(), c.selectedRow()
 	object := r.object
-	if c.page == nil && c.focusedPane == c.rows && f.headlineObject != "" && !r.unhealthy { // the selected row is healthy, so explain the headline's problem instead
+	// the selected row is healthy, so explain the headline's problem instead
+	if c.page == nil && c.focusedPane == c.rows && f.headlineObject != "" && !r.unhealthy {
 		object = f.headlineObject
 	} else if r.isMachine { // a machine's bare name also matches events of its Node and etcd member
 		object = r.name
@@ -225,14 +236,16 @@ func (c *Cockpit) quit() {
 // setNote adds a note at the time shown, or removes the existing one if text is empty.
 func (c *Cockpit) setNote(text string) {
 	c.session.Note(c.viewTime, text)
-	if c.saved, c.message = false, "Noted at "+formatClock(c.viewTime)+". M and no text removes it."; text == "" {
+	c.saved, c.message = false, "Noted at "+formatClock(c.viewTime)+". M and no text removes it."
+	if text == "" {
 		c.message = "There is no note at " + formatClock(c.viewTime) + " any more."
 	}
 }
 
 func (c *Cockpit) save(path string) {
 	replay, err := c.session.SaveAs(path)
-	if c.message = "saved; to replay it: " + replay; err != nil {
+	c.message = "saved; to replay it: " + replay
+	if err != nil {
 		c.message = "not saved: " + err.Error()
 	}
 	c.saved = c.saved || err == nil
@@ -271,7 +284,11 @@ func (c *Cockpit) finishDrill() {
 			c.saved, c.page = true, &page{title: "The drill is over", text: []string{c.session.HandInMessage()}}
 		}
 	case d.GradeUnseen:
-		c.viewTime, c.goal, c.playing, c.saved, c.message = c.session.Now(), nil, false, true, ""
+		c.viewTime = c.session.Now()
+		c.goal = nil
+		c.playing = false
+		c.saved = true
+		c.message = ""
 		c.showGrade()
 	case d.Result == nil && c.goal == nil:
 		c.viewTime, c.page = c.session.Now(), nil

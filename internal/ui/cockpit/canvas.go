@@ -207,7 +207,8 @@ func foldTable(table []string, width, indent int) [][]string {
 	}
 	if at == 0 {
 		for i, text := range table {
-			if rows[i] = []string{text}; tooWide(text) && len(table) > 1 { // a single row may have columns of its own
+			rows[i] = []string{text}
+			if tooWide(text) && len(table) > 1 { // a single row may have columns of its own
 				rows[i] = foldTable(table[i:i+1], width, 0)[0]
 			} else if tooWide(text) {
 				rows[i] = hardWrap(text, width)
@@ -249,7 +250,9 @@ func foldTable(table []string, width, indent int) [][]string {
 // lastFittingColumn returns the offset of the last table column before which every row fits in width, or 0 if there is
 // none. A column is preceded by at least two spaces or a border in all rows.
 func lastFittingColumn(table []string, width int) int {
-	rows, first, longest := make([][]rune, len(table)), unlimited, 0
+	rows := make([][]rune, len(table))
+	first := unlimited
+	longest := 0
 	for i, text := range table {
 		rows[i] = []rune(text)
 		longest = max(longest, len(rows[i]))
@@ -311,7 +314,9 @@ func (l *scrollList) refresh(all []screenLine, height int) {
 	was := l.selected()
 	atEnd := l.hiddenBelow() == 0 && (was == nil || l.cursor == len(l.lines)-1)
 	body := max(slices.IndexFunc(all, func(l screenLine) bool { return !l.header }), 0)
-	l.header, l.lines, l.visibleRows = all[:body], filterLines(all[body:], l.filter), max(height-body, 1)
+	l.header = all[:body]
+	l.lines = filterLines(all[body:], l.filter)
+	l.visibleRows = max(height-body, 1)
 	if l.follow && atEnd {
 		l.top, l.cursor = len(l.lines), len(l.lines)-1
 	} else if was != nil { // the selected object may have moved
@@ -371,7 +376,8 @@ func (c *Cockpit) click(l *scrollList, i int) {
 	if c.page == nil {
 		c.focusedPane = l
 	}
-	if l.cursor = i; again {
+	l.cursor = i
+	if again {
 		c.Key("enter")
 	}
 }

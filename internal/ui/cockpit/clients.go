@@ -31,7 +31,8 @@ func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 			stop()
 		}
 	})
-	if c.saved = c.saved && acts == len(c.session.Actions); present {
+	c.saved = c.saved && acts == len(c.session.Actions)
+	if present {
 		c.viewTime = c.session.Now()
 	}
 }

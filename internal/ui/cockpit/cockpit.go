@@ -33,7 +33,8 @@ type Cockpit struct {
 	quitting bool
 
 	// Playback state.
-	viewTime, steppedTime time.Duration // the time shown (session.Now() is the present), and the time of the last single-stepped event
+	// the time shown (session.Now() is the present), and the time of the last single-stepped event
+	viewTime, steppedTime time.Duration
 	playing               bool
 	speed                 int             // index into speeds
 	commandPaused         bool            // time is paused even though a command is running
@@ -53,13 +54,15 @@ type Cockpit struct {
 	course          Course // nil unless the session is a lesson of the course
 
 	// Display state.
-	*canvas                                         // the most recently drawn screen
-	page                          *page             // the page that covers the overview; nil if there is none
-	rows, pods, timeline          *scrollList       // the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
-	focusedPane                   *scrollList       // the overview list that has the focus
-	panes                         []*scrollList     // the lists currently visible
-	partitionSides                map[string]int    // partition side (1 or 2) of each marked machine
-	inputMode                     string            // active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
+	*canvas       // the most recently drawn screen
+	page    *page // the page that covers the overview; nil if there is none
+	// the overview's lists: machines, workloads and probes; pods, if there is room; the timeline
+	rows, pods, timeline *scrollList
+	focusedPane          *scrollList    // the overview list that has the focus
+	panes                []*scrollList  // the lists currently visible
+	partitionSides       map[string]int // partition side (1 or 2) of each marked machine
+	// active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
+	inputMode                     string
 	input                         textInput         // the text being edited at the prompt
 	message                       string            // status message in response to the last key
 	nameShortener                 *strings.Replacer // abbreviates long machine names
@@ -83,7 +86,9 @@ func (c *Cockpit) resetTo(s *session.Session, reader *Options) {
 	*c = Cockpit{session: s, viewTime: s.Now(), speed: tenfoldIndex, saved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
 		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, rows: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{follow: true},
 		input: textInput{history: reader.History}, message: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
-	c.focusedPane, c.panes, c.quiz.remaining = c.rows, []*scrollList{c.rows, c.timeline}, reader.Questions
+	c.focusedPane = c.rows
+	c.panes = []*scrollList{c.rows, c.timeline}
+	c.quiz.remaining = reader.Questions
 	switch c.clients = reader.Clients; {
 	case c.clients != nil:
 		c.playing, c.speed = true, realTimeIndex
@@ -97,7 +102,10 @@ func (c *Cockpit) resetTo(s *session.Session, reader *Options) {
 }
 
 func (c *Cockpit) frame() *frame {
-	run, secret, advice, left := c.session.Report(), c.spoilerTime(), c.session.Advice, len(c.session.SuspendedSteps())
+	run := c.session.Report()
+	secret := c.spoilerTime()
+	advice := c.session.Advice
+	left := len(c.session.SuspendedSteps())
 	of := [6]any{run, c.viewTime, secret, advice, left, c.session.Forecast()}
 	if c.cachedFrame != nil && c.cachedFrameKey == of {
 		return c.cachedFrame
@@ -121,7 +129,9 @@ func (c *Cockpit) frame() *frame {
 	if c.viewTime == c.session.Now() && secret == never {
 		f.addAdvice(advice)
 	}
-	f.shortenNames, c.cachedFrame, c.cachedFrameKey = c.nameShortener.Replace, f, of
+	f.shortenNames = c.nameShortener.Replace
+	c.cachedFrame = f
+	c.cachedFrameKey = of
 	return f
 }
 
@@ -262,7 +272,8 @@ func Summarize(of *session.Session) *Summary {
 		s.Next = append(s.Next, line)
 	}
 	if a := of.Advice; a != nil && frame.unhealthy {
-		if s.Advice = (&Advice{Command: a.Command}); a.Part == "" {
+		s.Advice = (&Advice{Command: a.Command})
+		if a.Part == "" {
 			s.Advice.RecoveryTime = ptr.To(runner.Seconds(a.After))
 		}
 	}

@@ -19,15 +19,16 @@ import (
 
 // frame is an immutable snapshot of the cluster at one time, prepared for display.
 type frame struct {
-	at              time.Duration            // the time shown
-	effects         []*story.Problem         // user-visible problems, worst first
-	faults          []*story.Problem         // faults of machines
-	headline        []string                 // variants of the status sentence, from longest to shortest
-	unhealthy       bool                     // the headline reports a problem
-	headlineObject  string                   // the object that the headline is about; "" for none
-	counts          map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
-	rows            []*overviewRow
-	collapsedRows   []*overviewRow        // like rows, but with each group of workers collapsed into one row if there are many
+	at             time.Duration            // the time shown
+	effects        []*story.Problem         // user-visible problems, worst first
+	faults         []*story.Problem         // faults of machines
+	headline       []string                 // variants of the status sentence, from longest to shortest
+	unhealthy      bool                     // the headline reports a problem
+	headlineObject string                   // the object that the headline is about; "" for none
+	counts         map[string]headerCounter // the counters in the header line: etcd, API, nodes and pods
+	rows           []*overviewRow
+	// like rows, but with each group of workers collapsed into one row if there are many
+	collapsedRows   []*overviewRow
 	next            []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
 	forecastIsStale bool                  // the forecast was simulated before the latest requests of real clients
 	scenes          []story.Scene

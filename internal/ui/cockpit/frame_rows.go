@@ -62,7 +62,8 @@ func (r *overviewRow) setProblem(t, end time.Duration, text ...string) {
 		if slices.Equal(r.segments[n].text, text) {
 			return
 		}
-		if r.segments[n].to = t; r.segments[n].from == t {
+		r.segments[n].to = t
+		if r.segments[n].from == t {
 			r.segments = r.segments[:n]
 		}
 	}
@@ -101,7 +102,9 @@ func (f *frame) addMachines() {
 		if now.node != story.NoState {
 			r.object, r.viewArgs = "node/"+m.Name, []string{"pods", "--field-selector", nodeFieldSelector + m.Name}
 		}
-		ready, counts, names := countFunc(pods[m.Name], func(p *podRow) bool { return p.ready }), "", []string(nil)
+		ready := countFunc(pods[m.Name], func(p *podRow) bool { return p.ready })
+		counts := ""
+		names := []string(nil)
 		for _, p := range pods[m.Name] {
 			names = append(names, p.ShortName())
 			counts = formatRatio(ready, len(names))
@@ -112,13 +115,16 @@ func (f *frame) addMachines() {
 		r.unhealthy = ready < len(names) || !f.isOn(m.Name) || lost || len(now.faults) > 0 || f.etcdDownOn(m.Name) ||
 			r.rank == rankControl && f.etcd.Leader == ""
 		if r.rank == rankWorker {
-			if r.group = "workers"; m.Zone != "" {
+			r.group = "workers"
+			if m.Zone != "" {
 				r.group = "zone " + m.Zone
 			}
 		}
 		switch {
 		case !f.isOn(m.Name):
-			r.state, r.wideState, fault = "off", "", ""
+			r.state = "off"
+			r.wideState = ""
+			fault = ""
 		case r.rank == rankWorker && counts == "":
 			r.state = map[bool]string{true: "NotReady", false: "no pods"}[lost]
 		case r.wideState != "":
@@ -211,7 +217,8 @@ func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string
 		if m.Machine != machine.Name {
 			continue
 		}
-		if role = cmp.Or(role, "etcd"); !m.Up {
+		role = cmp.Or(role, "etcd")
+		if !m.Up {
 			return rankControl, etcdDownLabel, etcdDownLabel
 		}
 		does := map[bool]string{true: "LEADER", false: m.Role}[m.Name == f.etcd.Leader]
@@ -289,13 +296,15 @@ func (f *frame) addWorkloads() {
 				}
 			}
 			var text []string
-			if r.unhealthy = is.Serving < wanted; dead > 0 {
+			r.unhealthy = is.Serving < wanted
+			if dead > 0 {
 				text = []string{fmt.Sprintf("%s, %d dead", formatRatio(is.Ready, wanted), dead), fmt.Sprintf("%d dead", dead)}
 			} else if r.unhealthy {
 				text = []string{formatRatio(is.Ready, wanted)}
 			}
 			r.setProblem(f.elapsed(is.T), f.at, text...)
-			if r.state = formatRatio(is.Serving, wanted); wanted == 0 && workload == nil {
+			r.state = formatRatio(is.Serving, wanted)
+			if wanted == 0 && workload == nil {
 				r.state = "deleted"
 			}
 		}
@@ -380,7 +389,8 @@ func (f *frame) collapseWorkers() {
 	for _, r := range f.rows {
 		groups[r.group] = append(groups[r.group], r)
 	}
-	if f.collapsedRows = f.rows; len(f.rows)-len(groups[""]) <= maxWorkerRows {
+	f.collapsedRows = f.rows
+	if len(f.rows)-len(groups[""]) <= maxWorkerRows {
 		return
 	}
 	f.collapsedRows = nil
@@ -420,7 +430,8 @@ func (f *frame) groupRow(members []*overviewRow) *overviewRow {
 // newNameShortener returns a replacer that abbreviates long machine names to their first word and a suffix just long
 // enough to be unique, as in gke-..9e7a-p9qz.
 func newNameShortener(machines []truth.Machine) *strings.Replacer {
-	const long, longest = 16, 63 // 16 is an estimate of what fits in a row at 80 columns; 63 is the RFC 1123 limit for a host name.
+	// 16 is an estimate of what fits in a row at 80 columns; 63 is the RFC 1123 limit for a host name.
+	const long, longest = 16, 63
 	machines = slices.Clone(machines)
 	longer := func(a, b truth.Machine) int { return len(b.Name) - len(a.Name) }
 	slices.SortFunc(machines, longer) // longest first, because one name may be a prefix of another

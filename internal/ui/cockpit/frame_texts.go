@@ -42,7 +42,8 @@ func (f *frame) writeHeadline() {
 		return
 	}
 	f.next = f.next[:min(len(f.next), 1)]
-	if f.headline = f.headline[len(f.headline)-1:]; !f.unhealthy {
+	f.headline = f.headline[len(f.headline)-1:]
+	if !f.unhealthy {
 		f.headline = []string{"No failure is visible. The task says what to do.", "No failure is visible."}
 	}
 }
@@ -111,7 +112,8 @@ func (f *frame) addAdvice(a *session.Advice) {
 		what = "that mends a part"
 	}
 	var with []string
-	for _, form := range f.headline[:max(len(f.headline)-1, 1)] { // skip the shortest variant, which does not say who is affected
+	// skip the shortest variant, which does not say who is affected
+	for _, form := range f.headline[:max(len(f.headline)-1, 1)] {
 		press := form + " Press a: " + cmp.Or(a.Summary, a.Command)
 		with = append(with, press+" ("+what+").", press+".")
 	}
@@ -136,7 +138,8 @@ func (f *frame) buildForecast() {
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "needs a command"
 		}
-		if slices.ContainsFunc(now, func(n *story.Problem) bool { return n.Object == t.Object }) { // a problem that starts later already has its own forecast entry
+		// a problem that starts later already has its own forecast entry
+		if slices.ContainsFunc(now, func(n *story.Problem) bool { return n.Object == t.Object }) {
 			f.next = append(f.next, story.ForecastEntry{T: ongoing, What: t.TextWithReason(), Setting: why, Rank: t.Rank})
 		}
 	}
@@ -151,7 +154,9 @@ type timedEntry struct {
 // layoutEntries lays out entries within room lines. Each entry gets one line, and the remaining lines go to the last
 // entries.
 func (f *frame) layoutEntries(events []timedEntry, width, room int) []screenLine {
-	laid, free, indent := make([][]screenLine, len(events)), room-len(events), 0
+	laid := make([][]screenLine, len(events))
+	free := room - len(events)
+	indent := 0
 	for _, e := range events {
 		indent = max(indent, layout.Width(e.when)+2)
 	}
@@ -164,7 +169,8 @@ func (f *frame) layoutEntries(events []timedEntry, width, room int) []screenLine
 			}
 		}
 		extra := min(len(all)-1, free)
-		if laid[i], free = all[:1+extra], free-extra; len(all) > 1+extra {
+		laid[i], free = all[:1+extra], free-extra
+		if len(all) > 1+extra {
 			all[extra].text = clip(all[extra].text+" …", width)
 		}
 	}
@@ -184,7 +190,8 @@ func (f *frame) timelineLines(width, room int) []screenLine {
 		if s.Step != nil {
 			command := strings.TrimSpace(s.Step.Command)
 			text := "$ " + cmp.Or(story.FirstLine(command), s.Step.Name)
-			if name := s.Step.Headline(); strings.Contains(command, "\n") && name != "" { // show the step's name instead of a multi-line script
+			// show the step's name instead of a multi-line script
+			if name := s.Step.Headline(); strings.Contains(command, "\n") && name != "" {
 				text = name
 			}
 			lines = slices.Insert(lines, 0, story.Line{Tone: toneAction, Text: text})
@@ -208,7 +215,8 @@ func (f *frame) forecastLines(width, room int) []screenLine {
 			why += " " + story.FormatDuration(n.Value)
 		}
 		text := strings.TrimSuffix(n.What+" "+layout.NoBreak("("+why+")"), " ()")
-		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.at)), len("in 0:00")) // pad the label so that the descriptions line up
+		// pad the label so that the descriptions line up
+		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.at)), len("in 0:00"))
 		next = append(next, timedEntry{when, []story.Line{{Text: text, Tone: toneForHealth(n.T >= ongoing)}}})
 	}
 	return f.layoutEntries(next, width, room)

@@ -183,7 +183,9 @@ type textInput struct {
 }
 
 func (l *textInput) set(text string) {
-	l.text, l.cursor, l.candidates = []rune(text), len([]rune(text)), nil
+	l.text = []rune(text)
+	l.cursor = len([]rune(text))
+	l.candidates = nil
 }
 
 func (l *textInput) insert(text string) {
@@ -222,10 +224,13 @@ func (l *textInput) handleKey(name string) {
 	}
 	name = cmp.Or(map[string]string{"ctrl-a": "home", "ctrl-b": "left", "ctrl-d": "delete", "ctrl-e": "end",
 		"ctrl-f": "right", "ctrl-n": "down", "ctrl-p": "up"}[name], name)
-	end, before, after := len(l.text), max(l.cursor-1, 0), min(l.cursor+1, len(l.text))
+	end := len(l.text)
+	before := max(l.cursor-1, 0)
+	after := min(l.cursor+1, len(l.text))
 	cuts := map[string][2]int{"backspace": {before, l.cursor}, "delete": {l.cursor, after}, "ctrl-u": {0, l.cursor},
 		"ctrl-k": {l.cursor, end}, "ctrl-w": {l.wordStart(), l.cursor},
-		"left": {before, before}, "right": {after, after}, "home": {0, 0}, "end": {end, end}} // empty ranges only move the cursor
+		// empty ranges only move the cursor
+		"left": {before, before}, "right": {after, after}, "home": {0, 0}, "end": {end, end}}
 	if part, cuts := cuts[name]; cuts {
 		l.text, l.cursor = slices.Delete(l.text, part[0], part[1]), part[0]
 	} else if way := map[string]int{"up": 1, "down": -1, "ctrl-r": 1}[name]; way != 0 {
@@ -239,10 +244,12 @@ func (c *Cockpit) complete() {
 	l := &c.input
 	before := string(l.text[:l.cursor])
 	at, words := completions(c.session, before)
-	if l.candidates = nil; len(words) == 0 {
+	l.candidates = nil
+	if len(words) == 0 {
 		return
 	}
-	common, last := slices.Min(words), slices.Max(words) // the common prefix of the smallest and largest word is common to all
+	// the common prefix of the smallest and largest word is common to all
+	common, last := slices.Min(words), slices.Max(words)
 	for !strings.HasPrefix(last, common) {
 		common = strings.ToValidUTF8(common[:len(common)-1], "")
 	}
@@ -257,7 +264,9 @@ func (c *Cockpit) complete() {
 }
 
 func (c *Cockpit) openPrompt(begin string) {
-	c.inputMode, c.message, c.input.historyOffset = "prompt", "", 0
+	c.inputMode = "prompt"
+	c.message = ""
+	c.input.historyOffset = 0
 	c.input.set(strings.TrimPrefix(begin, "$"))
 }
 
@@ -269,14 +278,16 @@ func (c *Cockpit) openFilter() {
 
 // acceptFilter ends filter input. A navigation key also takes effect in the list.
 func (c *Cockpit) acceptFilter(key string) {
-	if c.inputMode = ""; key != "enter" {
+	c.inputMode = ""
+	if key != "enter" {
 		c.Key(key)
 	}
 }
 
 // editInput applies a key to the text being typed. A filter takes effect immediately.
 func (c *Cockpit) editInput(key string) {
-	if c.input.handleKey(key); c.inputMode == "filter" {
+	c.input.handleKey(key)
+	if c.inputMode == "filter" {
 		*c.filter() = string(c.input.text)
 	}
 }
@@ -316,7 +327,8 @@ func (c *Cockpit) runUICommand(command string) bool {
 	if !looks && !leaves && !explains && word != "save" && word != "" {
 		return false
 	}
-	if c.inputMode = ""; c.page != nil && c.page.render == nil { // close a static page, which would show stale content
+	c.inputMode = ""
+	if c.page != nil && c.page.render == nil { // close a static page, which would show stale content
 		c.page = nil
 	}
 	c.input.addToHistory(command)
@@ -352,12 +364,14 @@ func (c *Cockpit) Paste(text string) {
 		return
 	}
 	if c.inputMode == "" {
-		if c.Key("$"); c.inputMode == "" { // the prompt cannot open here, and the status line says so
+		c.Key("$")
+		if c.inputMode == "" { // the prompt cannot open here, and the status line says so
 			return
 		}
 	}
 	lines := strings.TrimRight(text, "\n")
-	if c.input.insert(lines); lines != text && strings.Contains(lines, "\n") {
+	c.input.insert(lines)
+	if lines != text && strings.Contains(lines, "\n") {
 		c.Key("enter")
 	}
 }
@@ -375,7 +389,8 @@ func (c *Cockpit) drawPrompt(y int) {
 	begin := map[string]string{"answer": "Your answer: ", "filter": "/", "prompt": c.promptPrefix()}[c.inputMode]
 	typed, words := string(c.input.text), c.input.candidates
 	if view, looks := strings.CutPrefix(typed, ":"); looks && c.inputMode == "prompt" {
-		if begin = ""; words == nil && !strings.Contains(view, " ") {
+		begin = ""
+		if words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)
 			words = words[:min(len(words), 10)] // A heuristic limit; Tab lists all candidates.
 		}

@@ -281,7 +281,8 @@ func (f *frame) probeData(t *runner.TrafficResult) templateData {
 			return slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kube-proxy") ||
 				len(m.Addresses) > 0
 		})}
-	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/") // t.Service has the form shop/web:80, with optional namespace and port
+	// t.Service has the form shop/web:80, with optional namespace and port
+	parts := strings.Split("default/"+strings.Split(t.Service, ":")[0], "/")
 	namespace, name := parts[len(parts)-2], parts[len(parts)-1]
 	service, ok := f.history.Object(api.Services, namespace, name, f.now).(*corev1.Service)
 	if !ok {

@@ -46,7 +46,8 @@ func (c *Cockpit) drawPage(p *page) {
 
 func (c *Cockpit) drawHeader(f *frame) {
 	now := formatClock(f.at)
-	if c.speed < realTimeIndex || c.viewTime == c.steppedTime && c.viewTime > 0 { // show milliseconds in slow motion and when single-stepping
+	// show milliseconds in slow motion and when single-stepping
+	if c.speed < realTimeIndex || c.viewTime == c.steppedTime && c.viewTime > 0 {
 		now = story.FormatClockMillis(f.at)
 	}
 	if f.run.Dated {
@@ -60,7 +61,8 @@ func (c *Cockpit) drawHeader(f *frame) {
 	end := c.width - 1
 	for _, what := range []string{"pods", "nodes", "API", "etcd"} { // counters that do not fit are omitted
 		n := f.counts[what]
-		if end -= len(n.text); end <= x {
+		end -= len(n.text)
+		if end <= x {
 			break
 		}
 		c.drawText(end, 0, toneForHealth(n.unhealthy), n.text)
@@ -168,9 +170,12 @@ func (c *Cockpit) drawRows(s rowLayout, y, room int) int {
 		c.drawRow(y, s, lines[i].row, c.focusedPane == c.rows && i == c.rows.cursor)
 		c.addClickArea(box{0, y, c.width, 1}, func(int) { c.click(c.rows, i) })
 		c.addClickArea(box{s.nameWidth, y, s.stripWidth, 1}, func(x int) { // a click on the timeline strip jumps to that time
-			c.focusedPane, c.rows.cursor, c.viewTime = c.rows, i, min(max(s.cellStart(x+1), 0), c.session.Now())
+			c.focusedPane = c.rows
+			c.rows.cursor = i
+			c.viewTime = min(max(s.cellStart(x+1), 0), c.session.Now())
 		})
-		if y++; lines[i].row.unhealthy {
+		y++
+		if lines[i].row.unhealthy {
 			wrong--
 		}
 	}
@@ -205,7 +210,8 @@ func (c *Cockpit) drawSidePanes(f *frame, b box) {
 	if len(f.next) > 0 && b.height > 3 {
 		most := max(min((b.height-1)/2, 2*len(f.next)), 1)
 		title := map[bool]string{false: "NEXT", true: "NEXT, if clients change nothing"}[f.forecastIsStale]
-		if section(title, f.forecastLines(b.width, most)); b.height > 5 {
+		section(title, f.forecastLines(b.width, most))
+		if b.height > 5 {
 			b.skip(1)
 		}
 	}
@@ -236,10 +242,11 @@ type page struct {
 	text   []string // command output or other static text
 	live   bool     // a running command may append lines
 
-	render         func(f *frame, width int) []screenLine // builds the lines for the time shown; if nil, text is used
-	generate       func(at time.Duration) string          // slowly regenerates text for another time; nil if the text is fixed
-	generatedAt    time.Duration                          // the time that generate was last called with
-	generatedWidth int                                    // the screen width at that call
+	render func(f *frame, width int) []screenLine // builds the lines for the time shown; if nil, text is used
+	// slowly regenerates text for another time; nil if the text is fixed
+	generate       func(at time.Duration) string
+	generatedAt    time.Duration // the time that generate was last called with
+	generatedWidth int           // the screen width at that call
 
 	detailLines int    // number of lines reserved at the bottom for the selected line's truncated text
 	keyContext  string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content
@@ -327,7 +334,8 @@ func (f *frame) cellDuration(cells int) time.Duration {
 	}
 	span := max(min((f.at-first)*6/5, most), 30*time.Second)
 	for _, step := range []time.Duration{1, 2, 3, 4, 5, 10, 15, 20, 30, 60, 120} {
-		if step *= time.Second; step*time.Duration(cells) >= span {
+		step *= time.Second
+		if step*time.Duration(cells) >= span {
 			return step
 		}
 	}
@@ -360,7 +368,9 @@ func (c *Cockpit) drawTimeAxis(y int, s rowLayout, f *frame) {
 }
 
 func (c *Cockpit) drawRow(y int, s rowLayout, r *overviewRow, selected bool) {
-	name, mark, width := r.name, " ", s.nameWidth-s.zoneWidth-3
+	name := r.name
+	mark := " "
+	width := s.nameWidth - s.zoneWidth - 3
 	if layout.Width(name) > width {
 		name = c.frame().shortenNames(name)
 	}

@@ -64,7 +64,8 @@ func (c *Cockpit) spoilerTime() time.Duration {
 func (c *Cockpit) advanceTo(to time.Duration, enough func() bool) (held bool) {
 	stop := min(to, max(c.nextQuizTime(), c.session.Now()))
 	c.session.Advance(stop, enough)
-	if held = stop < to && c.session.Now() >= stop; held && c.inputMode == "" {
+	held = stop < to && c.session.Now() >= stop
+	if held && c.inputMode == "" {
 		c.showDueQuizItem()
 	}
 	return held
@@ -76,7 +77,10 @@ func (c *Cockpit) showDueQuizItem() bool {
 	if c.nextQuizTime() > now {
 		return false
 	}
-	c.viewTime, c.playing, c.goal, c.message = now, false, nil, ""
+	c.viewTime = now
+	c.playing = false
+	c.goal = nil
+	c.message = ""
 	c.speed = max(c.speed, tenfoldIndex)
 	if i := slices.IndexFunc(q.waiting, func(a *session.Question) bool { return a.Shown <= now }); i >= 0 {
 		a := q.waiting[i]
@@ -126,7 +130,9 @@ func (c *Cockpit) submitAnswer() {
 		return
 	}
 	q.Answer = learn.Check(q.Question, reply, q.Correct)
-	c.quiz.current, c.quiz.waiting, c.quiz.answered = nil, append(c.quiz.waiting, q), c.quiz.answered+1
+	c.quiz.current = nil
+	c.quiz.waiting = append(c.quiz.waiting, q)
+	c.quiz.answered = c.quiz.answered + 1
 	if q.Answer.Right {
 		c.quiz.correct++
 	}
@@ -159,7 +165,8 @@ func (c *Cockpit) continueLesson() {
 		c.showQuestion()
 	case c.showDueQuizItem():
 	case len(q.waiting) > 0:
-		const watched = 8 * time.Second // Target playback time. A heuristic: long enough to follow, and short enough to wait for.
+		// Target playback time. A heuristic: long enough to follow, and short enough to wait for.
+		const watched = 8 * time.Second
 		c.playing, c.speed = true, realTimeIndex
 		for c.toVirtualTime(watched) < next-c.viewTime && c.speed < len(speeds)-1 {
 			c.changeSpeed(".")

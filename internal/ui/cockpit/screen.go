@@ -111,8 +111,9 @@ func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 // suspend suspends ksim until the shell resumes it with fg.
 func suspend(screen tcell.Screen) {
 	if screen.Suspend() == nil {
-		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run() // signal the whole job, as the terminal would; fails without job control
-		_ = screen.Resume()                                // if the terminal is gone, the next event reports it
+		// signal the whole job, as the terminal would; fails without job control
+		_ = exec.Command("sh", "-c", "kill -TSTP 0").Run()
+		_ = screen.Resume() // if the terminal is gone, the next event reports it
 	}
 }
 

@@ -90,7 +90,8 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	if len(c.queue) > 0 && !c.session.Busy() {
 		looked := c.viewTime
 		c.viewTime = c.session.Now()
-		if c.dequeue(); !present {
+		c.dequeue()
+		if !present {
 			c.viewTime = looked
 		}
 	}
@@ -211,7 +212,9 @@ func (c *Cockpit) togglePauseAtEvents() {
 
 func (c *Cockpit) stepOneEvent() {
 	what := c.session.NextEvent()
-	c.playing, c.viewTime, c.steppedTime = false, c.session.Now(), c.session.Now()
+	c.playing = false
+	c.viewTime = c.session.Now()
+	c.steppedTime = c.session.Now()
 	c.message = cmp.Or(what, "nothing happens for a minute")
 }
 
@@ -220,7 +223,9 @@ func (c *Cockpit) interrupt() {
 	c.queue = nil
 	switch command := c.session.Interrupt(); {
 	case command != "":
-		c.viewTime, c.saved, c.message = c.session.Now(), false, "stopped: "+command
+		c.viewTime = c.session.Now()
+		c.saved = false
+		c.message = "stopped: " + command
 		c.showOutput()
 	case waiting > 0:
 		c.message = story.CountNoun(waiting, "command") + " not run"
@@ -243,7 +248,8 @@ func (c *Cockpit) toggleScenarioSteps() {
 	c.rewind()
 	c.session.ToggleSteps()
 	c.viewTime, c.saved = c.session.Now(), false
-	if c.message = "The scenario has stopped: its steps will not run. f continues it."; c.session.StepsContinue() {
+	c.message = "The scenario has stopped: its steps will not run. f continues it."
+	if c.session.StepsContinue() {
 		c.message = "The scenario continues, beside your commands. f stops it."
 	}
 }
@@ -292,7 +298,8 @@ func (c *Cockpit) showAttempts() {
 
 func (c *Cockpit) nameAttempt(text string) {
 	c.session.Current.Name = text
-	if c.message = "This try is called " + text + " now. :tries shows all."; text == "" {
+	c.message = "This try is called " + text + " now. :tries shows all."
+	if text == "" {
 		c.message = "Name this try, for example: :name with two masters"
 	}
 }

@@ -25,7 +25,8 @@ import (
 
 // openView opens the view named by the words typed after a colon.
 func (c *Cockpit) openView(words []string) {
-	release, _ := api.ParseRelease(c.session.Report().Kubernetes) // cannot fail, because the cluster already runs this release
+	// cannot fail, because the cluster already runs this release
+	release, _ := api.ParseRelease(c.session.Report().Kubernetes)
 	f, look := c.frame(), map[string]func(*frame, int) []screenLine{"machines": (*frame).machinesView,
 		"story": func(f *frame, width int) []screenLine { return f.timelineLines(width, unlimited) },
 		"etcd":  c.templateView, "scenario": c.templateView, "traffic": c.templateView}[words[0]]
@@ -33,7 +34,8 @@ func (c *Cockpit) openView(words []string) {
 		c.page = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{follow: words[0] == "story"}}
 		return
 	}
-	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil { // a second word that names a namespace selects it, as in k9s
+	// a second word that names a namespace selects it, as in k9s
+	if len(words) == 2 && f.history.Object(api.Namespaces, "", words[1], f.now) != nil {
 		words = []string{words[0], "-n", words[1]}
 	}
 	if q := parseQuery(words, release); q != nil {
@@ -111,7 +113,8 @@ func (f *frame) machinesView(width int) []screenLine {
 		case story.NodeDeleted:
 			node = "Deleted"
 		}
-		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideState, r.state), r.pods), "off") // the POWER column already shows "off"
+		// the POWER column already shows "off"
+		does := strings.TrimPrefix(joinNonEmpty(cmp.Or(r.wideState, r.state), r.pods), "off")
 		lines = append(lines, screenLine{object: r.object, tone: toneForHealth(r.unhealthy), cells: []string{r.name, cmp.Or(r.zone, "-"),
 			power, formatClock(f.elapsed(f.current(story.PowerChange, r.name).T)), node, strings.TrimSpace(does)}})
 	}
@@ -146,7 +149,8 @@ func parseViewMarkup(text []string, width int) (all []screenLine) {
 		if len(table) > 1 { // skip a table that has only a header
 			all = append(all, alignColumns(table, width)...)
 		}
-		if table = nil; len(said) > 1 || said != "" && all != nil {
+		table = nil
+		if len(said) > 1 || said != "" && all != nil {
 			all = append(all, wrapLines([]screenLine{{tone: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
 		}
 	}
@@ -188,7 +192,9 @@ func parseQuery(words []string, release *api.Release) *getQuery {
 	if err != nil || *fields != "" && (!onlyNode || q.resource != api.Pods) {
 		return nil
 	}
-	q.wide, q.name, q.command = *output == "wide", flags.Arg(0), "kubectl get "+strings.Join(words, " ")
+	q.wide = *output == "wide"
+	q.name = flags.Arg(0)
+	q.command = "kubectl get " + strings.Join(words, " ")
 	if q.resource.Namespaced && q.namespace == "" && !*all {
 		q.command += " -A"
 	}
@@ -248,7 +254,8 @@ func (f *frame) leaseTimes(o api.Object) (renewed, ends string) {
 		return "-", "-"
 	}
 	age := f.run.Date(f.at).Sub(lease.Spec.RenewTime.Time)
-	if ends = "ENDED"; age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
+	ends = "ENDED"
+	if age <= time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second {
 		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
 	}
 	return formatClock(age) + " ago", ends

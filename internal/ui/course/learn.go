@@ -122,7 +122,9 @@ func questionsOf(f *session.Session, word string) ([]session.Question, error) {
 
 // printAnswers prints a run's timeline, with each question before its step and each answer after the run has shown it.
 func printAnswers(w io.Writer, questions []session.Question, result *learn.Result, style story.Style) {
-	run, revealed, from := questions[0].Run, 0, time.Duration(0)
+	run := questions[0].Run
+	revealed := 0
+	from := time.Duration(0)
 	timeline, about := story.NewTimelineWriter(w, story.BuildScenes(run), style), *run
 	about.Title = "" // the title may reveal the answers
 	timeline.WriteHeader(&about)

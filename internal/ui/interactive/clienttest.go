@@ -35,7 +35,9 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	command.Stdin, command.Stdout, command.Stderr = s.In, cli.RawWriter(s.Out, false), cli.RawWriter(s.Err, false)
+	command.Stdin = s.In
+	command.Stdout = cli.RawWriter(s.Out, false)
+	command.Stderr = cli.RawWriter(s.Err, false)
 	if s.Stdout != nil { // A pipe would hide the terminal, and keep ksim waiting for the command's leftover child processes.
 		command.Stdout = os.Stdout
 	}

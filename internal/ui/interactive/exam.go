@@ -40,7 +40,8 @@ func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
 	for i := range exam.Drills {
 		var typed *drill.SavedSession
 		if from != nil {
-			if typed = exam.SessionFor(from, i); typed == nil {
+			typed = exam.SessionFor(from, i)
+			if typed == nil {
 				continue
 			}
 		}

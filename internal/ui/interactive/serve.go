@@ -107,7 +107,8 @@ func (o *Serve) Do(s *cli.Streams, args []string) error {
 	server.Run(ctx, float64(o.Speed), func() {
 		screen.announce()
 		switch {
-		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.Busy(): // only the user's exit stops the cluster, not one in a step
+		// only the user's exit stops the cluster, not one in a step
+		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.Busy():
 			stop()
 		case !f.Busy():
 			used = false
@@ -165,7 +166,8 @@ func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 		var commands []string
 		commands, partial = shell.SplitCommands(partial + strings.TrimRight(line, "\r\n") + "\n")
 		more = err == nil
-		if !more && strings.TrimSpace(partial) != "" { // pass on the incomplete command, so that the shell reports the syntax error
+		// pass on the incomplete command, so that the shell reports the syntax error
+		if !more && strings.TrimSpace(partial) != "" {
 			commands = append(commands, partial)
 		}
 		for _, command := range commands {

@@ -87,7 +87,8 @@ func (p *Prompt) readEvalLoop(person lineReader) {
 			line = "exit"
 		case errors.Is(err, io.EOF) && !p.confirmExit():
 			continue
-		case errors.Is(err, io.EOF) && p.Session.Drill != nil: // record "done", so that the saved session is recognizably complete
+		// record "done", so that the saved session is recognizably complete
+		case errors.Is(err, io.EOF) && p.Session.Drill != nil:
 			fmt.Fprintln(p.Out)
 			line = "done"
 		case err != nil:
@@ -138,7 +139,8 @@ func (p *Prompt) promptText() string {
 // readInput reads a line of standard input for the running command.
 func (p *Prompt) readInput() (line string, more bool) {
 	line, err := p.user.readLine("")
-	if p.aborted = errors.Is(err, liner.ErrPromptAborted); err != nil {
+	p.aborted = errors.Is(err, liner.ErrPromptAborted)
+	if err != nil {
 		return "", false
 	}
 	fmt.Fprintln(p.Transcript, line)
@@ -227,7 +229,9 @@ func (p *Prompt) runBuiltin(command string) bool {
 	if len(fields) == 0 {
 		return true
 	}
-	name, args, command := fields[0], fields[1:], strings.Join(fields, " ")
+	name := fields[0]
+	args := fields[1:]
+	command := strings.Join(fields, " ")
 	if name == "exit" && p.user != nil && !p.confirmExit() {
 		return true
 	}
@@ -347,7 +351,8 @@ func (p *Prompt) pace(command string) func() bool {
 			return true
 		}
 		if since.IsZero() {
-			if since = time.Now(); fast > 0 {
+			since = time.Now()
+			if fast > 0 {
 				p.Note("still running after %s of the cluster's time; Ctrl-C stops it", scenario.FormatDuration(fast))
 			}
 		}

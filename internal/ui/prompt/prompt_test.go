@@ -22,7 +22,8 @@ type scriptedReader struct{ lines []string }
 
 func (f *scriptedReader) readLine(string) (string, error) {
 	line := f.lines[0]
-	if f.lines = f.lines[1:]; line == "^D" {
+	f.lines = f.lines[1:]
+	if line == "^D" {
 		return "", io.EOF
 	}
 	return line, nil

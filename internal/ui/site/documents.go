@@ -164,7 +164,8 @@ func (w *siteWriter) commandLink(command, scenario, at string, cockpit bool) str
 	case w.builtEngine == nil || command != "shell" && command != "play":
 		return ""
 	}
-	if to = "#" + shellMoment(scenario, at); !cockpit {
+	to = "#" + shellMoment(scenario, at)
+	if !cockpit {
 		to = "../../lab/index.html" + to
 	}
 	return to

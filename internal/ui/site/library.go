@@ -166,7 +166,9 @@ func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
 		for _, name := range c.Lessons {
 			if e := lessons[name]; e != nil && len(e.Questions) > 0 {
 				chapter.Scenarios = append(chapter.Scenarios, e)
-				last.Next, last, e.Chapter = e, e, chapter
+				last.Next = e
+				last = e
+				e.Chapter = chapter
 			}
 		}
 		for _, name := range c.Drills {

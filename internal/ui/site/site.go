@@ -455,9 +455,14 @@ func (w *siteWriter) writeCollection(path, title, template, about string, themes
 // write renders a page from the named template in site.html.
 func (w *siteWriter) write(name string, p pageData) error {
 	var out bytes.Buffer
-	p.Base, p.Course, p.Drills, p.Designs = w.Base, w.course != nil, w.drills != nil, w.builtin
+	p.Base = w.Base
+	p.Course = w.course != nil
+	p.Drills = w.drills != nil
+	p.Designs = w.builtin
 	p.Manual, p.Poster = w.documents != nil, w.previews[p.First]
-	p.Engine, p.Offline, p.Exam = w.builtEngine, w.persistent, w.exam
+	p.Engine = w.builtEngine
+	p.Offline = w.persistent
+	p.Exam = w.exam
 	if err := pages.Render(&out, siteTemplates+`{{template "`+name+`" .}}`, templateFuncs, p); err != nil {
 		return err
 	}

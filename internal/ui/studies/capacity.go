@@ -89,7 +89,8 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 	case !k.IsMinimal:
 		text = "about " + text
 	}
-	if slices.Sort(zones); zones != nil {
+	slices.Sort(zones)
+	if zones != nil {
 		text += " in " + strings.Join(zones, ", ")
 	}
 	return text
@@ -101,7 +102,8 @@ func formatObstacles(k *whatif.Capacity) string {
 	for _, o := range k.Obstacles {
 		rules = appendUnique(rules, layout.NoBreak(o.Rule))
 	}
-	if slices.Sort(rules); len(k.Budgets) > 0 {
+	slices.Sort(rules)
+	if len(k.Budgets) > 0 {
 		rules = append(rules, layout.NoBreak(story.CountNoun(len(k.Budgets), "budget")))
 	}
 	return cmp.Or(strings.Join(rules, ", "), "-")

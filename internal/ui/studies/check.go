@@ -95,7 +95,8 @@ func runCases(work *cli.Executor, cases []proof.Case) error {
 		c, n := &cases[i/seeds], i%seeds
 		seed := c.Scenario.DefaultSeed() + uint64(n)
 		c.Runs[n], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
-		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Runs, nil) { // the last run of a scenario starts its control runs and tricks
+		// the last run of a scenario starts its control runs and tricks
+		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
 				err = c.RunTricks(work.OnProgress)
 			}

@@ -160,13 +160,16 @@ func printVerdicts(page layout.Page, t *experiment.Timeline, r *experiment.Repor
 	for _, step := range t.Steps {
 		headings[step.ID] = strings.TrimSuffix("After "+step.ID+": "+step.Run, ": ")
 	}
-	rows, counts, failed := [][]string{{"", "", "", "EXPECTED", "OBSERVED", "VERDICT"}}, map[string]int{}, 0
+	rows := [][]string{{"", "", "", "EXPECTED", "OBSERVED", "VERDICT"}}
+	counts := map[string]int{}
+	failed := 0
 	for i, row := range r.Entries {
 		if i == 0 || row.Step != r.Entries[i-1].Step {
 			rows = append(rows, []string{headings[row.Step]})
 		}
 		rows = append(rows, []string{verdictSymbol(row), row.ID, describeRow(row), formatExpected(row), formatTenths(row.Observed), row.Verdict})
-		if counts[row.Verdict]++; row.Failed {
+		counts[row.Verdict]++
+		if row.Failed {
 			failed++
 		}
 	}

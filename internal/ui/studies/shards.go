@@ -95,7 +95,8 @@ func (o *Shards) prepare(s *cli.Streams, files []string) error {
 	}
 	h := &shardHeader{Ksim: session.Version(), Command: commandWithoutShardFlags(s.Command), Files: map[string]string{}}
 	for _, file := range files {
-		from, err := cli.ReadFile(file, "a file that the command reads") // hash the decompressed contents, because a Job's pods get gzipped files
+		// hash the decompressed contents, because a Job's pods get gzipped files
+		from, err := cli.ReadFile(file, "a file that the command reads")
 		if err != nil {
 			return err
 		}

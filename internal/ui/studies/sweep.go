@@ -165,7 +165,11 @@ const (
 // measureCosts measures what a cluster's settings cost while nothing fails.
 func (c *sweepColumn) measureCosts(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
 	idle := *s
-	idle.Vary, idle.Expect, idle.Traffic, idle.Steps, idle.Duration = nil, nil, nil, nil, ptr.To(idleDuration)
+	idle.Vary = nil
+	idle.Expect = nil
+	idle.Traffic = nil
+	idle.Steps = nil
+	idle.Duration = ptr.To(idleDuration)
 	played, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
@@ -219,7 +223,8 @@ func printSweep(page layout.Page, scenario string, columns []*sweepColumn) {
 		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepColumn) string { return c.Set[i][len(name)+1:] })
 	}
 	for _, costs := range []bool{false, true} {
-		if rows = append(rows, []string{""}); costs {
+		rows = append(rows, []string{""})
+		if costs {
 			rows = append(rows, []string{"WHILE NOTHING FAILS"})
 		}
 		for _, c := range columns {

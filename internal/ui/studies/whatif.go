@@ -220,7 +220,8 @@ func (o *Whatif) runEvents(work *cli.Executor, d *dump.Dump, events []whatif.Dis
 		if err != nil {
 			return nil, err
 		}
-		if c.Run = runs[i]; c.Capacity != nil {
+		c.Run = runs[i]
+		if c.Capacity != nil {
 			e.AddNodes = whatif.FormatAdditions(e.AddNodes, c.Capacity.Add)
 			settled := time.Duration(math.Ceil(c.Capacity.Settled/60)) * time.Minute
 			c.Capacity.Run = o.command(e, max(o.For, settled))
@@ -441,7 +442,8 @@ func (t *whatifReport) addPlan() {
 		}
 	}
 	for _, w := range t.Plan.Workloads {
-		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") { // bare pods are never replaced, so they are listed as missing instead
+		// bare pods are never replaced, so they are listed as missing instead
+		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") {
 			t.Gone = append(t.Gone, workloadLabel(w.Name)+" ("+formatSeconds(w.Down)+")")
 		}
 	}

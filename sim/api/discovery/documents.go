@@ -164,7 +164,8 @@ func (c *Catalog) aggregatedList(core bool, form string) apidiscoveryv2.APIGroup
 
 func (r *Resource) aggregatedEntry() apidiscoveryv2.APIResourceDiscovery {
 	kindOf := func(of *metav1.APIResource) *metav1.GroupVersionKind {
-		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil { // upstream omits the version for built-in kinds only
+		// upstream omits the version for built-in kinds only
+		if of.Version == "" && r.Stored != nil && r.Stored.Definition != nil {
 			return (*metav1.GroupVersionKind)(new(r.Stored.GVK))
 		}
 		return &metav1.GroupVersionKind{Group: of.Group, Version: of.Version, Kind: of.Kind}

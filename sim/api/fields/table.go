@@ -10,9 +10,10 @@ import (
 type supportLevel uint8
 
 const (
-	modeled   supportLevel = iota + 1 // ksim acts on the field; its nested fields have their own rows
-	harmless                          // irrelevant in a simulation, for example because containers run no code and images are not pulled
-	unmodeled                         // ksim ignores the field and warns, because a real cluster would behave differently
+	modeled supportLevel = iota + 1 // ksim acts on the field; its nested fields have their own rows
+	// irrelevant in a simulation, for example because containers run no code and images are not pulled
+	harmless
+	unmodeled // ksim ignores the field and warns, because a real cluster would behave differently
 )
 
 // neverEnabled is the placeholder release for a feature that no release enables by default.

@@ -128,7 +128,8 @@ func (r *Route) Request(release *api.Release, res *api.Resource) (*api.Request, 
 	q := &api.Request{Verb: r.Verb, Resource: res, Namespace: r.Namespace, Name: r.Name, Subresource: r.Subresource}
 	if r.Subresource == "proxy" {
 		_, rest, _ := strings.Cut(r.URL, "/"+r.Resource+"/")
-		_, rest, _ = strings.Cut(rest, "/proxy") // "/proxy" is searched for after the resource, since the name may also start with "proxy"
+		// "/proxy" is searched for after the resource, since the name may also start with "proxy"
+		_, rest, _ = strings.Cut(rest, "/proxy")
 		q.Path = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if !r.isVerbAllowed(res) {

@@ -102,7 +102,8 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 		row := metav1.TableRow{Object: runtime.RawExtension{Object: obj}}
 		for i, cell := range t.cells(obj, now) {
 			if created := obj.GetCreationTimestamp(); t.columns[i].Name == "Age" && minor < 12 && !created.IsZero() {
-				cell = duration.ShortHumanDuration(now.Sub(created.Time)) // before v1.12, ages show a single unit (translateTimestamp)
+				// before v1.12, ages show a single unit (translateTimestamp)
+				cell = duration.ShortHumanDuration(now.Sub(created.Time))
 			}
 			row.Cells = append(row.Cells, t.columns[i].value(cell))
 		}

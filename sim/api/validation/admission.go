@@ -61,7 +61,8 @@ func (f *validator) validateWebhook(w webhook, at *field.Path) {
 	if w.sideEffects == nil {
 		f.required(at.Child("sideEffects"), fmt.Sprintf("must specify one of %s, %s", none[0], none[1]))
 	}
-	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 { // v1beta1-only webhooks are treated as using the old API, which allows side effects
+	// v1beta1-only webhooks are treated as using the old API, which allows side effects
+	if !slices.Contains(w.versions, "v1beta1") || len(w.versions) > 1 {
 		validateOptionalEnum(f, at.Child("sideEffects"), w.sideEffects, none...)
 	}
 	if w.timeout != nil && (*w.timeout > 30 || *w.timeout < 1) {

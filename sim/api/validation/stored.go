@@ -335,7 +335,8 @@ func (f *validator) validatePVCUpdate(c, old *corev1.PersistentVolumeClaim) {
 	if was.VolumeName == "" { // binding an unbound claim may set its volume name
 		was.VolumeName = c.Spec.VolumeName
 	}
-	was.StorageClassName = cmp.Or(was.StorageClassName, c.Spec.StorageClassName) // the default StorageClass may be assigned retroactively
+	// the default StorageClass may be assigned retroactively
+	was.StorageClassName = cmp.Or(was.StorageClassName, c.Spec.StorageClassName)
 	was.Resources.Requests = c.Spec.Resources.Requests
 	was.VolumeAttributesClassName = c.Spec.VolumeAttributesClassName
 	if !equality.Semantic.DeepEqual(c.Spec, *was) {

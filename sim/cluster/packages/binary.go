@@ -73,7 +73,8 @@ func BinaryAt(m *hardware.Machine, path string) *Binary {
 
 // Unpack writes a packaged executable to the given path.
 func Unpack(m *hardware.Machine, path string) {
-	_ = m.Disk().WriteSync(path, Packaged{path[strings.LastIndex(path, "/")+1:]}) // a full disk would have failed an earlier write
+	// a full disk would have failed an earlier write
+	_ = m.Disk().WriteSync(path, Packaged{path[strings.LastIndex(path, "/")+1:]})
 	m.Disk().SetExecutable(path, true)
 }
 

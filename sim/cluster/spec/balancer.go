@@ -10,7 +10,8 @@ type BalancerKind string
 
 // The kinds of load balancers.
 const (
-	HAProxy    BalancerKind = "haproxy"    // HAProxy; several instances share a virtual IP through keepalived, without a check script
+	// HAProxy; several instances share a virtual IP through keepalived, without a check script
+	HAProxy    BalancerKind = "haproxy"
 	KubeVIP    BalancerKind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
 	Keepalived BalancerKind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy
 	PerNode    BalancerKind = "per-node"   // each node runs its own local proxy

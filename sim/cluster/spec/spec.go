@@ -33,22 +33,23 @@ type ClusterSpec struct {
 	Install       Install
 	Topology      Topology
 	ControlPlanes int
-	Etcd          int                         // number of etcd machines; 0 unless the topology is External
-	Placements    map[Role][]MachinePlacement // custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
-	Workers       []Worker
-	Zones         []string
-	Addons        bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
-	AdminProxy    bool          // the administrator's machine runs kube-proxy and can reach pods
-	Examiner      bool          // adds the hidden machine ExaminerName, from which the cluster's state is checked
-	LoadBalancer  *LoadBalancer // if nil, clients connect directly to the first control plane node
-	Network       Network
-	Fsync         time.Duration // median fsync latency
-	FsyncP99      time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
-	Load          Load
-	Age           time.Duration     // age of the cluster's certificates when the machines power on
-	Flags         map[string][]Flag // extra flags by component, in scenario file order
-	StartLimit    int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
-	Restored      *RestoredState    // state copied from another cluster; nil for a new cluster
+	Etcd          int // number of etcd machines; 0 unless the topology is External
+	// custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
+	Placements   map[Role][]MachinePlacement
+	Workers      []Worker
+	Zones        []string
+	Addons       bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
+	AdminProxy   bool          // the administrator's machine runs kube-proxy and can reach pods
+	Examiner     bool          // adds the hidden machine ExaminerName, from which the cluster's state is checked
+	LoadBalancer *LoadBalancer // if nil, clients connect directly to the first control plane node
+	Network      Network
+	Fsync        time.Duration // median fsync latency
+	FsyncP99     time.Duration // 99th percentile of the fsync latency; 0 means that the latency is constant
+	Load         Load
+	Age          time.Duration     // age of the cluster's certificates when the machines power on
+	Flags        map[string][]Flag // extra flags by component, in scenario file order
+	StartLimit   int               // StartLimitBurst of the installed systemd units; 0 means systemd's default
+	Restored     *RestoredState    // state copied from another cluster; nil for a new cluster
 }
 
 // RestoredState is the state of an existing cluster, which is loaded into etcd before the machines power on.

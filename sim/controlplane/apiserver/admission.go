@@ -318,7 +318,8 @@ func (q *request) priorityClass(name string) (*schedulingv1.PriorityClass, error
 		})
 	}
 	if found == nil && name != "" {
-		for _, class := range systemPriorityClasses() { // the system classes are usable even before the post-start hook creates them
+		// the system classes are usable even before the post-start hook creates them
+		for _, class := range systemPriorityClasses() {
 			if class.Name == name {
 				return class, nil
 			}

@@ -113,7 +113,8 @@ func (s *Server) ensureRoles(p *sim.Proc) {
 			continue
 		}
 		for _, o := range set[r] {
-			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil { // checking the cache directly avoids decoding the object
+			// checking the cache directly avoids decoding the object
+			if c == nil || c.find(o.GetNamespace(), o.GetName()) == nil {
 				s.ensureExists(p, r, o)
 			}
 		}

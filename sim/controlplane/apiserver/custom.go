@@ -144,7 +144,8 @@ func (s *Server) watchCRDs() {
 // lookupCRD returns the established CRD of a custom resource, or nil if there is none yet.
 func (s *Server) lookupCRD(p *sim.Proc, q *request, r *api.Resource) (*establishedCRD, error) {
 	name := r.Plural + "." + r.GVK.Group
-	if c := s.catalog.definitions; q.External && c != nil && c.find("", name) != nil { // the informer cache works without etcd quorum
+	// the informer cache works without etcd quorum
+	if c := s.catalog.definitions; q.External && c != nil && c.find("", name) != nil {
 		return s.parseEstablishedCRD(name, c.find("", name).kv), nil
 	}
 	live := *q

@@ -114,7 +114,8 @@ func (q *request) planRepeatedDeletion(existing api.Object, hasFinalizers bool) 
 	grace := max(*q.GracePeriodSeconds, 0)
 	next := api.Copy(existing)
 	at := metav1.NewTime(existing.GetDeletionTimestamp().Add(time.Duration(grace-*old) * time.Second))
-	if at.Time.Before(q.server.process.Machine().Clock().Now()) { // the shorter grace period has already expired; do not set a deletionTimestamp in the past
+	// the shorter grace period has already expired; do not set a deletionTimestamp in the past
+	if at.Time.Before(q.server.process.Machine().Clock().Now()) {
 		at, grace = q.server.now(), min(grace, 1)
 	}
 	next.SetDeletionTimestamp(&at)

@@ -352,7 +352,11 @@ func (b *fixture) watch(r *api.Request) *watchRecorder {
 	r.Verb = api.Watch
 	c := &watchRecorder{}
 	c.cancel = b.client.Watch(r, func(ev api.WatchEvent) { c.events = append(c.events, ev) },
-		func(err error) { c.ended, c.err, c.endedAt = true, err, b.k.Now() })
+		func(err error) {
+			c.ended = true
+			c.err = err
+			c.endedAt = b.k.Now()
+		})
 	return c
 }
 

@@ -100,7 +100,8 @@ func (f *Shared) removePending(in *pendingWrite) {
 // dropStaleWrites discards old writes that never got a response. Each one keeps the server that sent it from being
 // garbage collected.
 func (f *Shared) dropStaleWrites() {
-	const old = time.Hour                     // a heuristic: a write that commits even later merely lacks its cause in the trace
+	// a heuristic: a write that commits even later merely lacks its cause in the trace
+	const old = time.Hour
 	for key, first := range f.pendingWrites { // any order: each key's list is filtered independently
 		f.removeIf(key, first, func(in *pendingWrite) bool { return f.kernel.Now().Sub(in.sent) > old })
 	}

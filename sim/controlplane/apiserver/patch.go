@@ -68,7 +68,8 @@ func (q *request) checkPatch() error {
 func (q *request) patchedObject(existing api.Object) (next api.Object, err error) {
 	defer recoverPatchPanic(&err)
 	existing = q.Resource.InVersion(existing)
-	if next = q.Resource.New(); q.Subresource == "scale" {
+	next = q.Resource.New()
+	if q.Subresource == "scale" {
 		next = api.Scales().New()
 	} else if q.View != nil {
 		next = q.View.New()
@@ -158,7 +159,8 @@ func (q *request) strategicMergePatch(existing, next api.Object) error {
 		return asStatus(err)
 	}
 	if untyped {
-		if u.Object = merged; u.GroupVersionKind() != was {
+		u.Object = merged
+		if u.GroupVersionKind() != was {
 			err = fmt.Errorf("no kind %q is registered for version %q", u.GetKind(), u.GetAPIVersion())
 		}
 	} else {

@@ -47,7 +47,8 @@ func (q *request) bind(p *sim.Proc) (*api.Response, error) {
 		next := *old // a shallow copy: nested fields are shared and must be replaced, not modified
 		pod := &next
 		pod.Spec.NodeName = binding.Target.Name
-		if q.server.release.Minor >= podTopologyLabelsMinor { // feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
+		// feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
+		if q.server.release.Minor >= podTopologyLabelsMinor {
 			pod.Status.NominatedNodeName = ""
 		}
 		if len(binding.Annotations) > 0 {
@@ -125,9 +126,11 @@ func (q *request) customScale(u *unstructured.Unstructured, scale *autoscalingv1
 	if !found && !q.mutating {
 		return apierrors.NewInternalError(fmt.Errorf("the spec replicas field %q does not exist", paths.SpecReplicasPath))
 	}
-	is, _, _ := unstructured.NestedInt64(u.Object, paths.StatusReplicasPath.Fields()...) // 0 until the status has been written
+	// 0 until the status has been written
+	is, _, _ := unstructured.NestedInt64(u.Object, paths.StatusReplicasPath.Fields()...)
 	scale.Spec.Replicas, scale.Status.Replicas = int32(wanted), int32(is)
-	scale.Status.Selector, _, _ = unstructured.NestedString(u.Object, paths.LabelSelectorPath.Fields()...) // the label selector path is optional
+	// the label selector path is optional
+	scale.Status.Selector, _, _ = unstructured.NestedString(u.Object, paths.LabelSelectorPath.Fields()...)
 	return nil
 }
 

@@ -118,7 +118,10 @@ type timedResult struct {
 func (pl *haFixture) send(c api.Client, r *api.Request) *timedResult {
 	began, result := pl.k.Now(), &timedResult{}
 	c.Start(r, func(resp *api.Response, err error) {
-		result.took, result.err, result.done, result.resp = pl.k.Now().Sub(began), err, true, resp
+		result.took = pl.k.Now().Sub(began)
+		result.err = err
+		result.done = true
+		result.resp = resp
 	})
 	return result
 }
@@ -165,7 +168,11 @@ func TestQuorumLossTimings(t *testing.T) {
 	w := &watchRecorder{}
 	c.Watch(&api.Request{Verb: api.Watch, Resource: api.Pods, ResourceVersion: "0"},
 		func(ev api.WatchEvent) { w.events = append(w.events, ev) },
-		func(err error) { w.ended, w.err, w.endedAt = true, err, pl.k.Now() })
+		func(err error) {
+			w.ended = true
+			w.err = err
+			w.endedAt = pl.k.Now()
+		})
 	pl.run(time.Second)
 	require.NoError(t, warm.err)
 	t0 := pl.k.Now()
@@ -217,7 +224,9 @@ func (pl *haFixture) sendRaw(name string, r *api.Request) *timedResult {
 	r.User = "kubernetes-admin"
 	began, result := pl.k.Now(), &timedResult{}
 	hardware.NewTransport(pl.user, hardware.TransportConfig{}).Start(name+":6443", r, 0, func(answer any, err error) {
-		result.took, result.err, result.done = pl.k.Now().Sub(began), err, true
+		result.took = pl.k.Now().Sub(began)
+		result.err = err
+		result.done = true
 		result.resp, _ = answer.(*api.Response)
 	})
 	return result

@@ -108,7 +108,8 @@ func actionOf(r *api.Request) action {
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
 	}
-	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) { // a metadata.name selector narrows the request to one object
+	// a metadata.name selector narrows the request to one object
+	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) {
 		a.name, _ = r.FieldSelector.RequiresExactMatch("metadata.name")
 	}
 	return a

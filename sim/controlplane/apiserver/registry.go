@@ -49,7 +49,8 @@ func (q *request) createWithOwnership(p *sim.Proc, o *ownership, obj api.Object)
 	}
 	for {
 		stored, err := q.createOnce(p, obj)
-		if tries--; tries > 0 && apierrors.IsAlreadyExists(err) {
+		tries--
+		if tries > 0 && apierrors.IsAlreadyExists(err) {
 			obj.SetName("")
 			continue
 		}
@@ -221,7 +222,8 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	case version != existing.GetResourceVersion():
 		return q.conflict(optimisticLockMessage)
 	}
-	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() { // for a patch, validation catches a changed UID instead
+	// for a patch, validation catches a changed UID instead
+	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() {
 		return q.conflict(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
 	api.SetDefaults(next)

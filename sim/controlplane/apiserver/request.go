@@ -138,7 +138,8 @@ func (s *Server) verifyServingCert(machine string) error {
 	if s.certificate.Check(now) == nil {
 		return nil
 	}
-	if s.release.Minor >= 17 { // since v1.17 the server reloads its certificate every minute (apiserver pkg/server/dynamiccertificates)
+	// since v1.17 the server reloads its certificate every minute (apiserver pkg/server/dynamiccertificates)
+	if s.release.Minor >= 17 {
 		s.readCertificate()
 	}
 	s.setCertExpired(s.certificate.Expired(now))
@@ -164,7 +165,8 @@ func (s *Server) readCertificate() {
 	if err != nil {
 		return // without --tls-cert-file, the server uses a self-signed certificate
 	}
-	s.certificate, _ = hardware.ParseCertificate(text) // an unparsable certificate has no dates and is treated as always valid
+	// an unparsable certificate has no dates and is treated as always valid
+	s.certificate, _ = hardware.ParseCertificate(text)
 }
 
 // replyForbidden responds to a request with 403 Forbidden.

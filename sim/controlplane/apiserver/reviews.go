@@ -184,7 +184,8 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	switch {
 	case strings.HasPrefix(r.User, "system:node:"):
 		info.Groups = []string{"system:nodes", authenticatedGroup}
-	case r.User == "kubernetes-admin" && release.Minor >= 29: // admin.conf left system:masters in v1.29 (cmd/kubeadm/app/phases/kubeconfig)
+	// admin.conf left system:masters in v1.29 (cmd/kubeadm/app/phases/kubeconfig)
+	case r.User == "kubernetes-admin" && release.Minor >= 29:
 		info.Groups = []string{adminsGroup, authenticatedGroup}
 	case strings.HasPrefix(r.User, "kubernetes-"):
 		info.Groups = []string{mastersGroup, authenticatedGroup}

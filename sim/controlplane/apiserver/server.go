@@ -257,7 +257,8 @@ func (s *Server) serve() {
 func (s *Server) requestStarted() { s.inflight++ }
 
 func (s *Server) requestFinished() {
-	if s.inflight--; s.inflight == 0 {
+	s.inflight--
+	if s.inflight == 0 {
 		s.idle.Broadcast()
 	}
 }

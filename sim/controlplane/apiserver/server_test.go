@@ -214,7 +214,8 @@ func TestPodPriorityComesFromPriorityClass(t *testing.T) {
 
 // v1.12 to v1.16 restrict the system PriorityClasses to kube-system. preemptionPolicy is set only since v1.19.
 func TestSystemClassesOfOlderReleases(t *testing.T) {
-	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} { // any order: each release has its own server
+	// any order: each release has its own server
+	for minor, allowed := range map[int]bool{11: true, 12: false, 16: false, 17: true} {
 		b := newFixtureForRelease(t, minor).waitReady()
 		pod := newPod("a")
 		pod.Spec.PriorityClassName = "system-node-critical"

@@ -200,7 +200,8 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 // decodeWritten returns the object for a value that was just stored. The caller must not use value afterward.
 func (q *request) decodeWritten(value []byte, revision int64, before api.Stored) api.Object {
 	family := q.server.shared
-	if obj := family.codec.Cached(value, revision); obj != nil { // a watch event that overtook the response has already decoded it
+	// a watch event that overtook the response has already decoded it
+	if obj := family.codec.Cached(value, revision); obj != nil {
 		family.putBuffer(value)
 		return obj
 	}

@@ -36,8 +36,10 @@ type attachDetachController struct {
 	events            *controlplane.Recorder
 	consumers         *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
 	detachRequestedAt map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
-	detachWaitEvents  map[string]sim.EventID           // the DetachWaits trace event of each attachment whose detach is delayed
-	blockedPods       map[string]sim.EventID           // by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
+	// the DetachWaits trace event of each attachment whose detach is delayed
+	detachWaitEvents map[string]sim.EventID
+	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
+	blockedPods map[string]sim.EventID
 }
 
 func newAttachDetachController(m *manager) *attachDetachController {

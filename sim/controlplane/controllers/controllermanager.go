@@ -91,7 +91,8 @@ func Main(p *hardware.Process, argv []string, version string) {
 	if err == nil {
 		err = options.checkControllers(release)
 	}
-	if err == nil && options.ClientCAFile != "" { // as in DelegatingAuthenticationOptions.ApplyTo (apiserver pkg/server/options)
+	// as in DelegatingAuthenticationOptions.ApplyTo (apiserver pkg/server/options)
+	if err == nil && options.ClientCAFile != "" {
 		if _, missing := p.ReadFile(options.ClientCAFile); missing != nil {
 			err = fmt.Errorf("unable to load client CA provider: %w", missing)
 		}
@@ -141,7 +142,8 @@ func (m *manager) handleSIGTERM(view *View) {
 	m.options.LeaderElection.ReleaseOnCancel = true
 	exit := func() { m.process.Exit(0, m.release.ManagerLostExit.Message) }
 	m.process.OnTerm(func() {
-		m.process.OnTerm(func() { m.process.Exit(1, "second signal") }) // a second signal exits immediately (apiserver pkg/server/signal.go)
+		// a second signal exits immediately (apiserver pkg/server/signal.go)
+		m.process.OnTerm(func() { m.process.Exit(1, "second signal") })
 		m.scope.Kill("SIGTERM")
 		if view.Elector == nil {
 			exit()
@@ -201,7 +203,8 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *View) {
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
 	m := &manager{process: p, kernel: p.Kernel(), scope: client.Scope(), client: client, release: release,
 		options: options, shared: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
-	if release.Minor < 35 { // since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
+	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
+	if release.Minor < 35 {
 		m.shared.client = controlplane.Throttled(client, options.RateLimit)
 	}
 	m.pods = informerFor[*corev1.Pod](m, api.Pods)

@@ -44,7 +44,8 @@ func missedTimes(cj *batchv1.CronJob, now time.Time, schedule cron.Schedule, dea
 	if between < 1 {
 		return m, errScheduleTooDense
 	}
-	m.count = (now.Unix()-first.Unix())/between + 1 // use Unix seconds: a Duration holds only 292 years, and first may be in the year 1
+	// use Unix seconds: a Duration holds only 292 years, and first may be in the year 1
+	m.count = (now.Unix()-first.Unix())/between + 1
 	from := time.Unix(first.Unix()+(m.count-2)*between, 0).In(first.Location())
 	for t := schedule.Next(from); !t.After(now); t = schedule.Next(t) {
 		m.last = t

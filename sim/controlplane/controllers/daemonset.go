@@ -186,7 +186,8 @@ func (dsc *daemonSetController) deletePod(pod *corev1.Pod) {
 // AddOrUpdateDaemonPodTolerations). The latter replace matching tolerations of the template, so its tolerationSeconds
 // have no effect.
 func daemonTolerations(spec *corev1.PodSpec) []corev1.Toleration {
-	all := append(make([]corev1.Toleration, 0, len(spec.Tolerations)+7), spec.Tolerations...) // reserve room for the tolerations added below
+	// reserve room for the tolerations added below
+	all := append(make([]corev1.Toleration, 0, len(spec.Tolerations)+7), spec.Tolerations...)
 	add := func(key string, effect corev1.TaintEffect) {
 		forever := corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: effect}
 		all = slices.DeleteFunc(all, func(t corev1.Toleration) bool { return forever.MatchToleration(&t) })

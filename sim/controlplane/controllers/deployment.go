@@ -212,7 +212,8 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 // rollout holds the state of one sync of a Deployment.
 type rollout struct {
 	*deploymentController
-	deployment *appsv1.Deployment   // shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
+	// shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
+	deployment *appsv1.Deployment
 	sets       []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
 	new        *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
 	old        []*appsv1.ReplicaSet

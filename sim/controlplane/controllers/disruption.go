@@ -275,7 +275,8 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 		if d, ok := dc.deployments.Named(pod.Namespace, owner.Name); ok && d.UID == owner.UID {
 			return string(d.UID), replicasOf(d.Spec.Replicas), nil
 		}
-		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil // the Deployment is gone, so use the ReplicaSet's scale subresource
+		// the Deployment is gone, so use the ReplicaSet's scale subresource
+		return string(rs.UID), replicasOf(rs.Spec.Replicas), nil
 	case "StatefulSet":
 		if set, ok := dc.statefulSets.Named(pod.Namespace, ref.Name); ok && set.UID == ref.UID {
 			return string(set.UID), replicasOf(set.Spec.Replicas), nil

@@ -86,7 +86,8 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	pods, trigger := c.takeChanges(c.queue, service)
-	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) { // another client changed the slices, so recompute them from all pods
+	// another client changed the slices, so recompute them from all pods
+	if pods.Changed != nil && !c.slices.tracker.Wrote(existing) {
 		pods = endpointslice.Pods{List: c.podsOf(service)}
 	}
 	cause := c.kernel.Cause()

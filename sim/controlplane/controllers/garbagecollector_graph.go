@@ -44,9 +44,10 @@ type gcItem struct {
 
 // ownerGraph is the garbage collector's graph of owners and dependents.
 type ownerGraph struct {
-	gc           *garbageCollector
-	items        map[types.UID]*gcItem
-	absentOwners map[ownerIdentity]sim.EventID // owners known not to exist (absentOwnerCache), with the trace event that removed them
+	gc    *garbageCollector
+	items map[types.UID]*gcItem
+	// owners known not to exist (absentOwnerCache), with the trace event that removed them
+	absentOwners map[ownerIdentity]sim.EventID
 }
 
 // handleUpdate applies an object update to the graph if it affects ownership or deletion.

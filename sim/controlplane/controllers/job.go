@@ -36,12 +36,14 @@ const (
 // jobController runs the pods of Jobs to completion.
 type jobController struct {
 	*manager
-	jobs                  *controlplane.Informer[*batchv1.Job]
-	control               *podControl
-	queue                 *controlplane.WorkQueue[api.Key]
-	orphans               *controlplane.WorkQueue[api.Key] // pods that have a tracking finalizer but no running Job to remove it
-	expectations          *controlplane.Expectations
-	finalizerExpectations map[api.Key]map[string]bool // by Job: UIDs of pods whose finalizer removal has not yet been observed
+	jobs    *controlplane.Informer[*batchv1.Job]
+	control *podControl
+	queue   *controlplane.WorkQueue[api.Key]
+	// pods that have a tracking finalizer but no running Job to remove it
+	orphans      *controlplane.WorkQueue[api.Key]
+	expectations *controlplane.Expectations
+	// by Job: UIDs of pods whose finalizer removal has not yet been observed
+	finalizerExpectations map[api.Key]map[string]bool
 	failures              map[api.Key]jobFailures
 }
 

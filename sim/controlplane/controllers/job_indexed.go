@@ -26,8 +26,9 @@ const (
 type indexedSync struct {
 	prevSucceededIndexes indexSet // indexes that the Job's status already lists as completed
 	succeededIndexes     indexSet
-	failedIndexes        indexSet            // failed indexes; used only with backoffLimitPerIndex
-	awaitingReplacement  map[int]*corev1.Pod // last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
+	failedIndexes        indexSet // failed indexes; used only with backoffLimitPerIndex
+	// last failed pod of each index that awaits a replacement; used only with backoffLimitPerIndex
+	awaitingReplacement map[int]*corev1.Pod
 }
 
 func isIndexed(job *batchv1.Job) bool {
@@ -138,7 +139,8 @@ func (s *jobSync) findAwaitingReplacement() {
 
 // matchSuccessPolicy returns the condition message if the Job meets its success policy, or "" if it does not.
 func (s *jobSync) matchSuccessPolicy(completions int) string {
-	if s.job.Spec.SuccessPolicy == nil || !s.release.JobAwaitsPodTermination { // JobEndsLast also stands for success policies; both were enabled in v1.31
+	// JobEndsLast also stands for success policies; both were enabled in v1.31
+	if s.job.Spec.SuccessPolicy == nil || !s.release.JobAwaitsPodTermination {
 		return ""
 	}
 	for i, rule := range s.job.Spec.SuccessPolicy.Rules {

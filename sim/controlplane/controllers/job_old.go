@@ -68,7 +68,8 @@ func (jm *jobController) trySyncLegacy(p *sim.Proc, key api.Key) (forget bool, e
 		now := jm.now()
 		status.StartTime = &now
 		if deadline := s.job.Spec.ActiveDeadlineSeconds; deadline != nil && !jm.release.JobDeadlineRequeued {
-			jm.queue.AddAfter(key, time.Duration(*deadline)*time.Second) // dropped if the key is already queued for an earlier time
+			// dropped if the key is already queued for an earlier time
+			jm.queue.AddAfter(key, time.Duration(*deadline)*time.Second)
 		}
 	}
 	newFailure, newSuccess := s.failed > status.Failed, s.succeeded > status.Succeeded

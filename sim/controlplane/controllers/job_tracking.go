@@ -109,7 +109,8 @@ func (s *jobSync) addUncountedPods() (release []*corev1.Pod, changed, full bool)
 		release = append(release, pod)
 		switch {
 		case !isCountable(s.job, pod):
-		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded: // a successful pod of an Indexed Job is tracked by its index
+		// a successful pod of an Indexed Job is tracked by its index
+		case isIndexed(s.job) && pod.Status.Phase == corev1.PodSucceeded:
 			changed = changed || !s.prevSucceededIndexes.has(completionIndex(s.job, pod))
 		case pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(u.Failed, pod.UID):
 			if !slices.Contains(u.Succeeded, pod.UID) {
@@ -237,7 +238,8 @@ func (s *jobSync) failureCondition(reason, message string) *batchv1.JobCondition
 }
 
 func (s *jobSync) successCondition() *batchv1.JobCondition {
-	if !s.release.JobAwaitsPodTermination { // before v1.31 there are also no success policies, which added the condition's reason
+	// before v1.31 there are also no success policies, which added the condition's reason
+	if !s.release.JobAwaitsPodTermination {
 		return s.newCondition(batchv1.JobComplete, "", "")
 	}
 	return s.newCondition(batchv1.JobSuccessCriteriaMet, batchv1.JobReasonCompletionsReached,

@@ -96,7 +96,8 @@ func (m *manager) knownControllers(services *servicePods, nodes *manager) []cont
 	return slices.Concat([]controllerDescriptor{
 		{"node-lifecycle-controller nodelifecycle", 0, func(*manager) controller { return newNodeLifecycleController(nodes) }},
 		{"taint-eviction-controller", 0, func(own *manager) controller {
-			if !m.release.SeparateTaintEviction { // up to v1.28, taint eviction is part of the node lifecycle controller and shares its client
+			// up to v1.28, taint eviction is part of the node lifecycle controller and shares its client
+			if !m.release.SeparateTaintEviction {
 				own = nodes
 			}
 			return newTaintEvictionController(own)
@@ -116,7 +117,8 @@ func (m *manager) knownControllers(services *servicePods, nodes *manager) []cont
 		{"", 0, func(own *manager) controller { return newCSIAttacher(own) }}, // upstream, this runs as part of each CSI driver
 		{"pod-garbage-collector-controller podgc", 0, func(own *manager) controller { return newPodGC(own) }},
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
-		{"namespace-controller namespace", 0, func(*manager) controller { // namespace deletion needs a much higher rate limit (app/core.go)
+		// namespace deletion needs a much higher rate limit (app/core.go)
+		{"namespace-controller namespace", 0, func(*manager) controller {
 			return newNamespaceController(m.withClient(limit.Scale(20, 100)))
 		}},
 		{"endpoints-controller endpoint", 0,
@@ -144,7 +146,8 @@ func (m *manager) knownControllers(services *servicePods, nodes *manager) []cont
 			func(own *manager) controller { return newCertificateCleaner(own) }},
 		{"token-cleaner-controller tokencleaner", 0, func(own *manager) controller { return newTokenCleaner(own) }},
 		{"garbage-collector-controller garbagecollector", 0, func(*manager) controller {
-			return newGarbageCollector(m.withClient(limit.Scale(2, 1))) // double the rate, because each deletion takes two requests (app/core.go)
+			// double the rate, because each deletion takes two requests (app/core.go)
+			return newGarbageCollector(m.withClient(limit.Scale(2, 1)))
 		}},
 		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,
@@ -160,7 +163,8 @@ func (m *manager) knownControllers(services *servicePods, nodes *manager) []cont
 // on one of them; see Resource.Warning in sim/api and Unattended in sim/api/warnings.
 var unmodeledControllers = []controllerDescriptor{
 	{name: "certificatesigningrequest-approving-controller csrapproving"}, // simulated kubelets do not request certificates
-	{name: "node-ipam-controller nodeipam"},                               // simulated kubelets register with their pod CIDR already set
+	// simulated kubelets register with their pod CIDR already set
+	{name: "node-ipam-controller nodeipam"},
 	{name: "ttl-controller ttl"},
 	{name: "service-lb-controller service"},
 	{name: "node-route-controller route"},

@@ -54,22 +54,23 @@ type nodeLifecycleController struct {
 // nodeHealth is the controller's record of a node. It is kept even after the node is deleted. Timeouts use the
 // controller's own clock; timestamps from the kubelet are compared only with each other.
 type nodeHealth struct {
-	name               string
-	node               *corev1.Node // the Node object as last inspected
-	excluded           bool         // the node is excluded from disruption checks
-	zone               *zone        // nil if the node is not registered
-	observed           bool         // the node has been inspected at least once
-	probeTime          sim.Time     // when a new heartbeat was last observed
-	readyTransition    sim.Time
-	ready              readyCondition // saved Ready condition of the last observed status
-	hasReady           bool
-	lease              *coordinationv1.Lease // the Lease as last inspected
-	renewTime          time.Time             // renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
-	deletionEvent      sim.EventID           // trace event of the Node's deletion
-	leaseWentBackward  bool                  // the Lease's renewTime is older than the last accepted one
-	heartbeat          sim.EventID           // trace event of the last heartbeat's write
-	notReadyEvent      sim.EventID           // the NodeNotReady trace event, if this controller has emitted one
-	queuedBy           sim.EventID           // trace event that caused the node to be queued for eviction
+	name            string
+	node            *corev1.Node // the Node object as last inspected
+	excluded        bool         // the node is excluded from disruption checks
+	zone            *zone        // nil if the node is not registered
+	observed        bool         // the node has been inspected at least once
+	probeTime       sim.Time     // when a new heartbeat was last observed
+	readyTransition sim.Time
+	ready           readyCondition // saved Ready condition of the last observed status
+	hasReady        bool
+	lease           *coordinationv1.Lease // the Lease as last inspected
+	// renewTime of the last Lease accepted as a heartbeat; zero if none since the last status update
+	renewTime          time.Time
+	deletionEvent      sim.EventID // trace event of the Node's deletion
+	leaseWentBackward  bool        // the Lease's renewTime is older than the last accepted one
+	heartbeat          sim.EventID // trace event of the last heartbeat's write
+	notReadyEvent      sim.EventID // the NodeNotReady trace event, if this controller has emitted one
+	queuedBy           sim.EventID // trace event that caused the node to be queued for eviction
 	queuedAt           sim.Time
 	evicted            bool // the node's pods were deleted after --pod-eviction-timeout
 	lastSeenGeneration int

@@ -100,7 +100,8 @@ func TestNodesExcludedFromDisruptionChecks(t *testing.T) {
 
 // Up to v1.18, a taint that is manually removed from a lost node stays removed. Later releases add it again.
 func TestTaintRemovedFromLostNodeIsRestored(t *testing.T) {
-	for version, back := range map[string]bool{"v1.18": false, "v1.19": true, "v1.36": true} { // any order: the runs are independent
+	// any order: the runs are independent
+	for version, back := range map[string]bool{"v1.18": false, "v1.19": true, "v1.36": true} {
 		b := newFixture(t, 4, version)
 		b.addNodes(4)
 		b.start()

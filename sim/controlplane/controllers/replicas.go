@@ -167,7 +167,8 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	}
 	onNode := map[string]int{}
 	for _, pod := range related {
-		if isActive(pod) && r.release.Minor >= 17 { // ranking by node was added in v1.17 (v1.16, v1.17 pkg/controller/controller_utils.go)
+		// ranking by node was added in v1.17 (v1.16, v1.17 pkg/controller/controller_utils.go)
+		if isActive(pod) && r.release.Minor >= 17 {
 			onNode[pod.Spec.NodeName]++
 		}
 	}

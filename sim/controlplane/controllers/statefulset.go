@@ -111,7 +111,8 @@ func (ssc *statefulSetController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	awaited := s.ready
-	if !ssc.release.StatefulSetHealthUsesMinReady { // older releases compare with spec.replicas, so a condemned pod causes no requeue
+	// older releases compare with spec.replicas, so a condemned pod causes no requeue
+	if !ssc.release.StatefulSetHealthUsesMinReady {
 		awaited = replicasOf(set.Spec.Replicas)
 	}
 	if set.Spec.MinReadySeconds > 0 && awaited != s.available {

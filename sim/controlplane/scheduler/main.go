@@ -154,7 +154,8 @@ func Main(p *hardware.Process, argv []string, version string) {
 	}
 	run.Go("kube-scheduler", func(proc *sim.Proc) {
 		if f.authentication != "" {
-			_ = controlplane.LookUpAuthentication(proc, client) // a failed lookup is tolerated; callers are then treated as anonymous
+			// a failed lookup is tolerated; callers are then treated as anonymous
+			_ = controlplane.LookUpAuthentication(proc, client)
 		}
 		health.Serve()
 		view.Scheduler.Start(proc) // sync the caches before leader election starts

@@ -135,7 +135,8 @@ func TestPDBViolatingVictimRanksNodeUpToV131(t *testing.T) {
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "guard"}}
 	budget.Spec.Selector = &metav1.LabelSelector{MatchLabels: map[string]string{"app": "guarded"}}
 	guarded := func(p *corev1.Pod) { p.Labels = map[string]string{"app": "guarded"} }
-	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} { // any order: each release runs in its own simulation
+	// any order: each release runs in its own simulation
+	for minor, want := range map[int]string{31: "worker-1", 32: "worker-2"} {
 		w := newFixture(t, 1, minor)
 		w.put(budget.DeepCopy())
 		w.put(makeNode("worker-1", "a"))

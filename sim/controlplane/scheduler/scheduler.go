@@ -114,7 +114,8 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 }
 
 func (s *Scheduler) newInformers(client api.Client) {
-	if s.features.Minor < 35 { // since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
+	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
+	if s.features.Minor < 35 {
 		client = s.client
 	}
 	inf := &s.informers

@@ -74,7 +74,8 @@ var statusKind = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
 // writeError responds with the Status for an error.
 func (x *exchange) writeError(why error) error {
 	status := statusOf(why)
-	if apiStatus := apierrors.APIStatus(nil); !errors.As(why, &apiStatus) { // during discovery, client-go displays only plain-text errors
+	// during discovery, client-go displays only plain-text errors
+	if apiStatus := apierrors.APIStatus(nil); !errors.As(why, &apiStatus) {
 		x.send(int(status.Code), "text/plain; charset=utf-8", []byte(status.Message+"\n"))
 		return nil
 	}

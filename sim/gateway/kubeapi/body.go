@@ -115,7 +115,8 @@ func (x *exchange) readObject() error {
 		return x.cannotHandleError(err.Error())
 	}
 	if duplicateKeys != nil {
-		for _, line := range slices.Backward(strings.Split(duplicateKeys.Error(), "\n")[1:]) { // the first line of the error is a heading
+		// the first line of the error is a heading
+		for _, line := range slices.Backward(strings.Split(duplicateKeys.Error(), "\n")[1:]) {
 			read.Unknown = slices.Insert(read.Unknown, 0, errors.New(strings.TrimSpace(line)))
 		}
 	}

@@ -129,7 +129,8 @@ func (x *exchange) resolve() error {
 		r.Resource, r.Subresource = "pods", "binding" // the pod's name is in the body
 	}
 	if x.release != nil {
-		if x.mapping = x.route.Mapping(x.release, nil); x.mapping != nil {
+		x.mapping = x.route.Mapping(x.release, nil)
+		if x.mapping != nil {
 			return nil
 		}
 	}
@@ -163,12 +164,21 @@ func (x *exchange) setCredentials(r *api.Request) error {
 			x.Process.Machine().Name, err))
 	}
 	header := x.call.Header
-	r.User, r.Groups, r.Token, r.CertExpiry = config.User, config.Groups, config.Token, config.Expires
+	r.User = config.User
+	r.Groups = config.Groups
+	r.Token = config.Token
+	r.CertExpiry = config.Expires
 	if scheme, token, _ := strings.Cut(header.Get("Authorization"), " "); strings.EqualFold(scheme, "bearer") {
-		r.User, r.Groups, r.Token, r.CertExpiry = "", nil, strings.TrimSpace(token), 0
+		r.User = ""
+		r.Groups = nil
+		r.Token = strings.TrimSpace(token)
+		r.CertExpiry = 0
 	}
-	r.TrustedCA, r.Machine, r.External = config.Authority, x.Process.Machine().Name, true
-	if r.UserAgent = header.Get("User-Agent"); r.UserAgent == "" {
+	r.TrustedCA = config.Authority
+	r.Machine = x.Process.Machine().Name
+	r.External = true
+	r.UserAgent = header.Get("User-Agent")
+	if r.UserAgent == "" {
 		r.UserAgent = x.call.Client()
 	}
 	r.Impersonate, err = parseImpersonation(header)
@@ -206,7 +216,8 @@ func (x *exchange) do(r *api.Request) (*api.Response, error) {
 		return nil, err
 	}
 	resp, ok := answer.(*api.Response)
-	if !ok || r.Discover && resp.Release == nil && r.Path == "" { // a load balancer forwarded the request to something other than an API server
+	// a load balancer forwarded the request to something other than an API server
+	if !ok || r.Discover && resp.Release == nil && r.Path == "" {
 		return nil, apierrors.NewServiceUnavailable(x.Address + " is not an API server")
 	}
 	x.warn(resp.Warnings...)

@@ -28,7 +28,8 @@ func (x *exchange) serveMetrics() error {
 		return err
 	}
 	var v version.Info
-	if resp.ObjectCounts == nil || json.Unmarshal([]byte(resp.Body), &v) != nil { // a load balancer forwarded the request to something other than an API server
+	// a load balancer forwarded the request to something other than an API server
+	if resp.ObjectCounts == nil || json.Unmarshal([]byte(resp.Body), &v) != nil {
 		return route.NotFound()
 	}
 	var text bytes.Buffer

@@ -43,7 +43,8 @@ func (i *instance) emitBecameBackup(to *hardware.Machine) {
 	e := sim.Event{Level: sim.Detail, Reason: "BecameBackup", Object: "machine/" + own.Name,
 		Message: "gives the shared address up to " + to.Name}
 	switch {
-	case i.process.Scope().Now().Sub(i.becameMasterAt) < advertTolerance: // the winner will soon receive this machine's advertisement and announce the VIP again
+	// the winner will soon receive this machine's advertisement and announce the VIP again
+	case i.process.Scope().Now().Sub(i.becameMasterAt) < advertTolerance:
 		e.Level, e.Reason = sim.Story, "AddressYielded"
 		e.Message += ", which has taken it at the same moment"
 	case own.Datacenter().Holder(i.address) == own && !i.config.HigherPrioSendAdvert:

@@ -27,11 +27,13 @@ type Behavior struct {
 	UnhealthyAfter      time.Duration // time from the start until liveness probes begin to fail; 0 means never
 	RunTime             time.Duration // time from the start until the container exits by itself; 0 means never
 	ExitCode            int           // the exit code when the container exits by itself
-	StopTime            time.Duration // time from SIGTERM to exit; 0 means a random duration, and Never means that SIGTERM is ignored
-	HasRunTime          bool
-	HasStopTime         bool
-	Load                Load
-	Serves              *images.Contents // what the container serves in addition to its image's defaults; nil if not annotated
+	// time from SIGTERM to exit; 0 means a random duration, and Never means that SIGTERM is ignored
+	StopTime    time.Duration
+	HasRunTime  bool
+	HasStopTime bool
+	Load        Load
+	// what the container serves in addition to its image's defaults; nil if not annotated
+	Serves *images.Contents
 }
 
 // ParseBehavior parses an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". An error names

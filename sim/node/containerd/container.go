@@ -91,22 +91,25 @@ type Container struct {
 	Stopping   bool // SIGTERM has been sent
 	ExitEvent  sim.EventID
 
-	runtime           *Runtime
-	process           *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
-	shell             *hardware.Process // the process that runs the container's command in the simulated userland; nil if there is none
-	serving           bool              // the container's command has started a long-running server
-	unpacked          bool              // the image's files have been written to disk
-	passedProbes      []string          // exec probe commands that have already succeeded without depending on any external state
-	stdin             *program.Pipe     // the stdin of the shell process
-	scope             *sim.Scope
-	lostPower         bool                    // the container was running when the machine lost power
-	exitWaiters       []*sim.Future[struct{}] // resolved when the container exits
-	logWaiters        []*sim.Future[struct{}] // resolved when the log grows
-	pod               *podRecord
-	server            *hardware.Server // nil until the first client connects
-	sockets           *hardware.Sockets
-	meter             usageMeter
-	customHandler     func(*hardware.Call) bool // an optional request handler that overrides the default responses; see RunCompanion
+	runtime *Runtime
+	process *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
+	// the process that runs the container's command in the simulated userland; nil if there is none
+	shell    *hardware.Process
+	serving  bool // the container's command has started a long-running server
+	unpacked bool // the image's files have been written to disk
+	// exec probe commands that have already succeeded without depending on any external state
+	passedProbes []string
+	stdin        *program.Pipe // the stdin of the shell process
+	scope        *sim.Scope
+	lostPower    bool                    // the container was running when the machine lost power
+	exitWaiters  []*sim.Future[struct{}] // resolved when the container exits
+	logWaiters   []*sim.Future[struct{}] // resolved when the log grows
+	pod          *podRecord
+	server       *hardware.Server // nil until the first client connects
+	sockets      *hardware.Sockets
+	meter        usageMeter
+	// an optional request handler that overrides the default responses; see RunCompanion
+	customHandler     func(*hardware.Call) bool
 	image             images.Image
 	servedEndpoints   *serverSpec // what the container serves; nil until first needed
 	cachedResponse    responseCache
@@ -442,7 +445,8 @@ func (r *Runtime) RemoveContainer(p *sim.Proc, c *Container) error {
 func (c *Container) remove() {
 	c.runtime.machine.Disk().Remove(rootDir + c.ID)
 	if i := slices.Index(c.pod.containers, c); i >= 0 {
-		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...) // copy the slice, because callers may still be iterating over the old one
+		// copy the slice, because callers may still be iterating over the old one
+		c.pod.containers = append(c.pod.containers[:i:i], c.pod.containers[i+1:]...)
 	}
 	c.removeLog()
 }

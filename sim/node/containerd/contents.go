@@ -82,7 +82,8 @@ func (c *Container) unpack() {
 	}
 	for _, name := range c.imageFiles() {
 		if !c.onVolume(name) {
-			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPlaceholders(c.image.FileText(name), ""))) // on a full disk, the file is simply missing
+			// on a full disk, the file is simply missing
+			_ = disk.WriteFile(c.hostPath(name), []byte(c.expandPlaceholders(c.image.FileText(name), "")))
 		}
 	}
 	if c.WriteKubeletFiles != nil {

@@ -50,7 +50,8 @@ func (c *Container) logLink() string {
 
 func (c *Container) openLog() {
 	disk := c.runtime.machine.Disk()
-	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c}) // on a full disk, the log file is not created
+	// on a full disk, the log file is not created
+	_ = disk.WriteSync(fmt.Sprintf("%s/%s/%d.log", c.logDir(), c.Name, c.Attempt), logFile{c})
 	_ = disk.WriteSync(c.logLink(), logFile{c})
 }
 

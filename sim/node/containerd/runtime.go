@@ -165,7 +165,9 @@ func (r *Runtime) Main(p *hardware.Process, _ []string) {
 	})
 	p.Scope().OnKill(func() {
 		if r.daemon == p {
-			r.daemon, r.stateChangedAt, r.exitCause = nil, r.kernel.Now(), r.kernel.Cause()
+			r.daemon = nil
+			r.stateChangedAt = r.kernel.Now()
+			r.exitCause = r.kernel.Cause()
 			r.failPending()
 		}
 	})
@@ -200,7 +202,9 @@ func (r *Runtime) Version(p *sim.Proc) error {
 func (r *Runtime) recoverState() {
 	disk := r.machine.Disk()
 	if !disk.Exists(stateFile) {
-		r.pods, r.podOrder, r.images = map[types.UID]*podRecord{}, nil, map[string]bool{}
+		r.pods = map[types.UID]*podRecord{}
+		r.podOrder = nil
+		r.images = map[string]bool{}
 		_ = disk.WriteFileSync(stateFile, []byte("bolt")) // on a full disk, the state is simply reset again at the next start
 		r.markChanged()
 	}
@@ -214,7 +218,9 @@ func (r *Runtime) recoverState() {
 		}
 		for _, c := range pod.containers {
 			if c.State == Running || c.lostPower {
-				c.State, c.ExitCode, c.Reason = Exited, 255, "Unknown"
+				c.State = Exited
+				c.ExitCode = 255
+				c.Reason = "Unknown"
 				c.FinishedAt, c.lostPower = r.machine.Clock().Now(), false
 			}
 		}

@@ -166,7 +166,8 @@ func (w *logWriter) Write(b []byte) (int, error) {
 	for {
 		line, rest, whole := bytes.Cut(w.partialLine, []byte("\n"))
 		if !whole {
-			if c := w.container; c.Stdin && len(line) > 0 { // flush partial lines, so that an attached client sees them immediately
+			// flush partial lines, so that an attached client sees them immediately
+			if c := w.container; c.Stdin && len(line) > 0 {
 				c.Log = append(c.Log, LogLine{At: c.runtime.machine.Clock().Now(), Text: string(line), Partial: true})
 				w.partialLine = nil
 				c.wakeLogWaiters()

@@ -127,7 +127,8 @@ func (kl *Kubelet) findShortages(pod *corev1.Pod, others *activePods, node *core
 		capacity = kl.node.capacity
 	}
 	limit := capacity.Pods().Value()
-	if int64(len(kl.podManager.order)) >= limit && int64(len(others.list())+1) > limit { // the pod being admitted may already be among the known pods
+	// the pod being admitted may already be among the known pods
+	if int64(len(kl.podManager.order)) >= limit && int64(len(others.list())+1) > limit {
 		list = append(list, shortage{corev1.ResourcePods, 1, int64(len(others.list())), limit})
 	}
 	for _, name := range requestedResources(pod) {

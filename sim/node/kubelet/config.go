@@ -202,7 +202,8 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 		if err := c.readFile(p); err != nil {
 			return err
 		}
-		if err := c.flags(minor).Parse(argv); err != nil { // parse the flags again to override the file; a new flag set keeps list values from being appended twice
+		// parse the flags again to override the file; a new flag set keeps list values from being appended twice
+		if err := c.flags(minor).Parse(argv); err != nil {
 			return err
 		}
 	}
@@ -294,7 +295,8 @@ func (c *config) readFile(p *hardware.Process) error {
 		override(&c.crashLoopMax, *longest)
 	}
 	if override(&c.statusUpdateFrequency, file.NodeStatusUpdateFrequency) {
-		c.statusReportFrequency = c.statusUpdateFrequency // if only the update frequency is set, it is also the report frequency
+		// if only the update frequency is set, it is also the report frequency
+		c.statusReportFrequency = c.statusUpdateFrequency
 	}
 	override(&c.statusReportFrequency, file.NodeStatusReportFrequency)
 	override(&c.syncFrequency, file.SyncFrequency)

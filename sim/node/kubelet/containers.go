@@ -292,7 +292,8 @@ func (kl *Kubelet) crashBackoff(pod *corev1.Pod, spec *corev1.Container, last *c
 	if last == nil || last.State != containerd.Exited {
 		return nil
 	}
-	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now() // the key includes the image, so changing the image resets the backoff
+	// the key includes the image, so changing the image resets the backoff
+	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now()
 	if kl.restartBackoff.remaining(key, last.Finished, now) > 0 {
 		wait := kl.restartBackoff.delay(key)
 		kl.recordForContainer(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",

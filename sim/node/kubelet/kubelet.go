@@ -145,7 +145,8 @@ func (kl *Kubelet) connect() error {
 	if err != nil {
 		return err
 	}
-	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires { // with an expired certificate, the node would have to join again
+	// with an expired certificate, the node would have to join again
+	if config.Expires != 0 && kl.machine.Clock().Now().Unix() > config.Expires {
 		return errNoBootstrap
 	}
 	config.UserAgent = "kubelet/" + kl.options.Release.Version()

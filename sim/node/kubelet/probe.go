@@ -42,7 +42,8 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.schedule(kl.kernel.Now())
 		return
 	}
-	if name := portName(w.spec); name != "" && w.port(pod) == 0 { // a probe of an unknown named port is an error, and its result is discarded
+	// a probe of an unknown named port is an error, and its result is discarded
+	if name := portName(w.spec); name != "" && w.port(pod) == 0 {
 		kl.recordForContainer(containerRef{pod, w.name}, corev1.EventTypeWarning, "Unhealthy", fmt.Sprintf("%s probe errored and resulted in "+
 			"unknown state: strconv.Atoi: parsing %q: invalid syntax", w.kind, name), sim.Event{Level: sim.Detail})
 		w.schedule(kl.kernel.Now())

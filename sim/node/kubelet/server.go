@@ -92,9 +92,11 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 
 // followLog responds with the log lines added since the previous chunk, as soon as there are any.
 func (kl *Kubelet) followLog(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
-	const within = 30 * time.Second // respond with an empty chunk after this long, because some connections time out when idle
+	// respond with an empty chunk after this long, because some connections time out when idle
+	const within = 30 * time.Second
 	part := containerd.LogChunk{Run: run.ID, Ended: true}
-	if before := options.Get("run"); before == "" || before == run.ID { // otherwise, the followed run has been replaced and its log has ended
+	// otherwise, the followed run has been replaced and its log has ended
+	if before := options.Get("run"); before == "" || before == run.ID {
 		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 			run.WaitForLog(p, seen, within)
 		}

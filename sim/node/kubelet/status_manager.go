@@ -218,7 +218,8 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 		old = &pod.Status
 	}
 	status := copyStatus(old)
-	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod) // in these releases, waiting containers also get ContainerStatusUnknown
+	// in these releases, waiting containers also get ContainerStatusUnknown
+	unknown := m.kl.options.Release.KilledPodsKeepStatus && wasInitialized(pod)
 	for i := range status.ContainerStatuses {
 		c := &status.ContainerStatuses[i]
 		if c.State.Terminated == nil && (unknown || pod.DeletionTimestamp != nil && c.State.Waiting == nil) {

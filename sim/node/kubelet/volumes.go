@@ -154,7 +154,8 @@ func (kl *Kubelet) filesOf(pod *corev1.Pod, v *corev1.Volume) volumeFiles {
 		for _, s := range v.Projected.Sources {
 			switch mode := v.Projected.DefaultMode; {
 			case s.ConfigMap != nil && s.ConfigMap.Name == rootCAConfigMap:
-				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt") // if the CA certificate is missing, the file is empty
+				// if the CA certificate is missing, the file is empty
+				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt")
 				files.addKeys(map[string]string{"ca.crt": string(text)}, s.ConfigMap.Items, mode)
 			case s.ConfigMap != nil:
 				files.addKeys(kl.sourceData(sourceKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
@@ -179,7 +180,9 @@ func tokenOf(pod *corev1.Pod) string {
 
 // writeVolume updates a volume's files in dir, or only those under subPath. It fails if the disk is full.
 func (kl *Kubelet) writeVolume(pod *corev1.Pod, v *corev1.Volume, subPath, dir string) error {
-	disk, files, stale := kl.machine.Disk(), kl.filesOf(pod, v), kl.machine.Disk().List(dir)
+	disk := kl.machine.Disk()
+	files := kl.filesOf(pod, v)
+	stale := kl.machine.Disk().List(dir)
 	prefix := strings.TrimSuffix(path.Clean("/"+subPath), "/") + "/"
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		rest, inside := strings.CutPrefix("/"+name+"/", prefix)
@@ -234,7 +237,8 @@ func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sand
 		}
 	}
 	if w := kl.workers.get(pod.UID); w != nil && kl.scope.Alive() {
-		if pod = w.pod; hasCustomAPIVolumes(pod) {
+		pod = w.pod
+		if hasCustomAPIVolumes(pod) {
 			w.refreshesVolumes = true
 			w.wake()
 		}

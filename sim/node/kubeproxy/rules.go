@@ -19,11 +19,13 @@ import (
 
 // Rule describes how traffic to one port of a Service is routed.
 type Rule struct {
-	Name          string          // the Service port's name, such as default/web:http
-	ClusterIP     string          // the cluster IP and port, such as 10.96.0.1:443, with a prefix for protocols other than TCP, as in UDP/10.96.0.10:53
-	Endpoints     []string        // the endpoints as address:port, sorted
-	Revision      int64           // the highest resourceVersion among the objects that the rule was built from
-	Affinity      time.Duration   // how long a client sticks to an endpoint after its last connection; 0 disables session affinity
+	Name string // the Service port's name, such as default/web:http
+	// the cluster IP and port, such as 10.96.0.1:443, with a prefix for protocols other than TCP, as in UDP/10.96.0.10:53
+	ClusterIP string
+	Endpoints []string // the endpoints as address:port, sorted
+	Revision  int64    // the highest resourceVersion among the objects that the rule was built from
+	// how long a client sticks to an endpoint after its last connection; 0 disables session affinity
+	Affinity      time.Duration
 	InternalLocal []LocalEndpoint // the endpoints with their nodes if internalTrafficPolicy is Local; nil otherwise
 	// NodePort is the port on which every node accepts connections for this Service port, or 0. ExternalLocal lists the
 	// endpoints with their nodes if externalTrafficPolicy is Local, and is nil if it is Cluster.

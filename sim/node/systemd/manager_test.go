@@ -69,7 +69,8 @@ func TestStoppedServiceStaysStoppedUntilTheNextBoot(t *testing.T) {
 }
 
 func TestServiceThatDoesNotStopIsKilledAfterItsTimeout(t *testing.T) {
-	for unit, want := range map[string]time.Duration{restartAlwaysUnit: 91 * time.Second, // any order: each test case is independent
+	// any order: each test case is independent
+	for unit, want := range map[string]time.Duration{restartAlwaysUnit: 91 * time.Second,
 		restartAlwaysUnit + "TimeoutStopSec=5\n": 6 * time.Second} {
 		k, s, _ := newMachine(t, unit, 0)
 		runUntil(t, k, time.Second)

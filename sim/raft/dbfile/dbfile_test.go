@@ -75,7 +75,8 @@ func TestBboltCanCheckAndModifyWrittenFiles(t *testing.T) {
 }
 
 func TestReadsFilesWrittenByBbolt(t *testing.T) {
-	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} { // a bucket with one key is stored inline
+	// a bucket with one key is stored inline
+	for _, size := range []struct{ page, keys int }{{4096, 1}, {4096, 400}, {16384, 400}} {
 		want, err := readChanges(Write(newTestDatabase(size.keys), nil))
 		require.NoError(t, err)
 		require.Len(t, want, size.keys)

@@ -268,7 +268,8 @@ func (r *pageReader) readNode(id uint64) ([]byte, error) {
 // visitNode calls fn for each record if the node is a leaf, and returns its children if it is a branch.
 func visitNode(node []byte, id uint64, fn func(record) error) (children []uint64, err error) {
 	h := decode[pageHeader](node)
-	free := uint64(pageHeaderSize + int(h.Count)*elementSize) // the lowest offset at which the next key may start, since records must not overlap
+	// the lowest offset at which the next key may start, since records must not overlap
+	free := uint64(pageHeaderSize + int(h.Count)*elementSize)
 	if h.Type != branchPage && h.Type != leafPage || free > uint64(len(node)) {
 		return nil, damagedError("page %d has a wrong header", id)
 	}

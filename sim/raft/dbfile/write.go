@@ -100,7 +100,8 @@ const (
 func keyRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []record) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
-		if sub++; kv.ModRevision != main {
+		sub++
+		if kv.ModRevision != main {
 			main, sub = kv.ModRevision, 0
 		}
 		key, value := revisionKey(main, sub), protoMessage{}.appendBytes(fieldKey, kv.Key)

@@ -90,7 +90,8 @@ func (l *Line) formatCapnslog() string {
 		if l.Minor == 4 { // in v3.4 the raft library had its own logger
 			return fmt.Sprintf("raft%s %s: %s", l.At.UTC().Format("2006/01/02 15:04:05"), strings.ToUpper(l.Level), l.Message)
 		}
-		if strings.Contains(l.Message, "switched to configuration") { // this message was added with joint configurations in v3.4
+		// this message was added with joint configurations in v3.4
+		if strings.Contains(l.Message, "switched to configuration") {
 			return ""
 		}
 		return l.withCapnslogPrefix(l.Level, "raft", l.Message)

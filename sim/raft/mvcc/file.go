@@ -51,7 +51,9 @@ func newFileModel() fileModel {
 
 func (f *fileModel) clone() fileModel {
 	c := *f
-	c.lastLeaf, c.free, c.pending = slices.Clone(f.lastLeaf), slices.Clone(f.free), slices.Clone(f.pending)
+	c.lastLeaf = slices.Clone(f.lastLeaf)
+	c.free = slices.Clone(f.free)
+	c.pending = slices.Clone(f.pending)
 	return c
 }
 
@@ -181,7 +183,9 @@ func (f *fileModel) compact(left, held int64, gone int) {
 	f.allocate(copied)
 	unused := f.totalPages - f.inUse() + copied + f.leaves - kept
 	f.leaves = kept
-	f.root, f.branch, f.lastLeafPages.first = pageRun{2, 1}, pageRun{3, min(kept, 1)}, 4
+	f.root = pageRun{2, 1}
+	f.branch = pageRun{3, min(kept, 1)}
+	f.lastLeafPages.first = 4
 	f.free = append(f.free[:0], pageRun{f.totalPages - unused, unused})
 }
 

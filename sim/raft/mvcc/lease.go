@@ -77,7 +77,9 @@ func (l *leases) attach(id int64, key string) {
 	switch {
 	case lease == nil:
 	case !lease.used:
-		lease.used, lease.low, lease.high = true, key, key
+		lease.used = true
+		lease.low = key
+		lease.high = key
 	default:
 		lease.low, lease.high = min(lease.low, key), max(lease.high, key)
 	}

@@ -57,7 +57,8 @@ func (p *Snapshot) Leases() []Lease { return p.leases }
 func (p *Snapshot) Each(fn func(*KeyValue)) {
 	s := p.Store()
 	if p.compacted > 0 {
-		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted}) // cannot fail: the compaction revision is always readable
+		// cannot fail: the compaction revision is always readable
+		old, _, _ := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: p.compacted})
 		old = slices.DeleteFunc(old, func(kv *KeyValue) bool { return kv.ModRevision == p.compacted })
 		slices.SortStableFunc(old, func(a, b *KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
 		for _, kv := range old {
@@ -83,7 +84,9 @@ func (s *Store) Restore(p *Snapshot) {
 
 func (s *Store) load(p *Snapshot) {
 	s.history = p.history.clone()
-	s.revision, s.compacted, s.size = p.revision, p.compacted, p.size.clone()
+	s.revision = p.revision
+	s.compacted = p.compacted
+	s.size = p.size.clone()
 	s.lastLookup = nil
 	s.leases.byID = map[int64]*Lease{}
 	for _, l := range p.leases {

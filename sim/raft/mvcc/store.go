@@ -19,9 +19,10 @@ var ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 // etcd keeps all versions in one index instead. Separating them keeps the tree small, makes snapshots cheap (the tree
 // is copy-on-write and the history is append-only), and reduces compaction to truncating the history.
 type Store struct {
-	history    *history  // the changes at or after the compaction revision
-	pending    []change  // the changes of the transaction in progress
-	lastLookup *KeyValue // result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
+	history *history // the changes at or after the compaction revision
+	pending []change // the changes of the transaction in progress
+	// result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
+	lastLookup *KeyValue
 	revision   int64
 	compacted  int64 // revision of the most recent compaction; 0 if there was none
 	size       sizeTracker

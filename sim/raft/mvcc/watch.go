@@ -134,7 +134,8 @@ func (s *Store) missedEvents(w *Watcher) (events []Event) {
 		if !w.group.wants(unsafeString(c.kv.Key)) {
 			return
 		}
-		if w.group.lastChangeRevision = c.revision(); w.wants(c) {
+		w.group.lastChangeRevision = c.revision()
+		if w.wants(c) {
 			events = append(events, c.event(s.includesPrev(c, w)))
 		}
 	})

@@ -76,9 +76,10 @@ type Faults interface {
 	// fault command updates the map.
 	Victims() map[string][]truth.Victim
 
-	Kill(component, machine string) error                   // sends SIGKILL to the component's process
-	KillPod(namespace, name string) error                   // crashes the pod's containers
-	Pause(component, machine string, d time.Duration) error // sends SIGSTOP, then SIGCONT after d; an empty component pauses the whole machine
+	Kill(component, machine string) error // sends SIGKILL to the component's process
+	KillPod(namespace, name string) error // crashes the pod's containers
+	// sends SIGSTOP, then SIGCONT after d; an empty component pauses the whole machine
+	Pause(component, machine string, d time.Duration) error
 
 	Isolate(machine string) error
 	// Partition cuts the network between two groups of machines. Packets are dropped silently, unless reject is set, in

@@ -175,7 +175,8 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 		}
 		to.CA = ca.Subject
 	}
-	if c.Env.IsGrading() && !admin.IsGradingOnClusterMachine(c.Env) { // the examiner's certificates are always valid, as they are for the Kubernetes API
+	// the examiner's certificates are always valid, as they are for the Kubernetes API
+	if c.Env.IsGrading() && !admin.IsGradingOnClusterMachine(c.Env) {
 		for _, authority := range [...]*string{&to.CA, &to.SignedBy} {
 			if *authority == pki.EtcdAuthority {
 				*authority = raft.AnyAuthority

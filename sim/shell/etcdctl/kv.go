@@ -104,7 +104,8 @@ func (g *getFlags) complete(r *raft.RangeRequest, args []string) (err error) {
 	if r.Serializable, err = isSerializable(g.consistency); err != nil {
 		return err
 	}
-	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order)) // in the order of the raft.SortOrder constants
+	// in the order of the raft.SortOrder constants
+	order := slices.Index([]string{"", "ASCEND", "DESCEND"}, strings.ToUpper(g.order))
 	if order < 0 {
 		return exitf(exitBadFeature, "bad sort order %v", g.order)
 	}

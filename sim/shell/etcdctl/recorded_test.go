@@ -141,7 +141,8 @@ var normalizers = []struct {
 
 // normalize makes a command's output comparable across clusters.
 func normalize(command, stdout, stderr, exit string) string {
-	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "") // drop ksim's advice, which the real programs do not print
+	// drop ksim's advice, which the real programs do not print
+	stderr = regexp.MustCompile(`(?m)^ksim: .*\n`).ReplaceAllString(stderr, "")
 	for _, d := range normalizers {
 		stdout, stderr = d.what.ReplaceAllString(stdout, d.by), d.what.ReplaceAllString(stderr, d.by)
 	}

@@ -111,7 +111,8 @@ func (r *testCluster) logTo(n int) func(*logline.Line) {
 			for _, l := range written[1:] {
 				text += l.String() + "\n"
 			}
-			return []byte(strings.ReplaceAll(text, workDir+"/", "")) // the recorded members ran in workDir and logged relative paths
+			// the recorded members ran in workDir and logged relative paths
+			return []byte(strings.ReplaceAll(text, workDir+"/", ""))
 		}})
 	}
 }

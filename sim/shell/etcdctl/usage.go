@@ -105,7 +105,8 @@ func flagUsages(flags *pflag.FlagSet) string {
 func (c *invocation) addUnmodeledCommands(root *command) {
 	refuse := func(use, short string) *command {
 		return withHelpFlags(&command{Use: use, Short: short,
-			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true}, // report that the command is not modeled, rather than an unknown flag
+			// report that the command is not modeled, rather than an unknown flag
+			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 			Run: c.run(func(cmd *command, _ []string) error {
 				return exitf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
 			})})

@@ -103,7 +103,8 @@ func Resolve(c *call, name string) (string, error) {
 	case c.Env.HostPath == nil:
 		return name, nil
 	case name == "localhost" || strings.HasPrefix(name, "127.") || name == "0.0.0.0":
-		return cmp.Or(c.Env.Address, "127.0.0.1"), nil // loopback is the pod's own address, or the machine's for a host network pod
+		// loopback is the pod's own address, or the machine's for a host network pod
+		return cmp.Or(c.Env.Address, "127.0.0.1"), nil
 	case notAddress == nil:
 		return name, nil
 	}

@@ -67,7 +67,8 @@ func download(c *call, address string, follow bool) (a siteResponse, took time.D
 		}
 		address = a.location
 	}
-	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/downloadBandwidth // the 200ms accounts for a few round trips
+	// the 200ms accounts for a few round trips
+	took = 200*time.Millisecond + time.Duration(a.content.Size())*time.Second/downloadBandwidth
 	c.Proc.Sleep(took)
 	return a, took, nil
 }

@@ -128,7 +128,9 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		status := refused.Status()
 		status.Kind, status.APIVersion = "Status", "v1"
 		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable
-		r.status, r.body, r.contentType = int(status.Code), string(text), "application/json"
+		r.status = int(status.Code)
+		r.body = string(text)
+		r.contentType = "application/json"
 		return r, nil
 	}
 	switch found := answer.(type) {
@@ -136,9 +138,15 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		if found.Status == 0 {
 			return r, hardware.ErrClosed
 		}
-		r.status, r.body, r.contentType, r.server, r.unknownImage = found.Status, found.Body, found.Type, found.Server, found.Unknown
+		r.status = found.Status
+		r.body = found.Body
+		r.contentType = found.Type
+		r.server = found.Server
+		r.unknownImage = found.Unknown
 	case *api.Response:
-		r.status, r.body, r.contentType = found.Status, write(found), "application/json"
+		r.status = found.Status
+		r.body = write(found)
+		r.contentType = "application/json"
 		if request.Resource == nil && !strings.HasPrefix(r.body, "{") {
 			r.contentType = "text/plain; charset=utf-8"
 		}
@@ -164,7 +172,9 @@ func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, er
 	if err != nil {
 		return nil, nil, err
 	}
-	r.UserAgent, r.Machine, r.User = a.userAgent, a.Env.Machine.Name, "system:anonymous"
+	r.UserAgent = a.userAgent
+	r.Machine = a.Env.Machine.Name
+	r.User = "system:anonymous"
 	r.Impersonate = &api.Impersonation{User: "system:anonymous", Groups: []string{"system:unauthenticated"}}
 	switch {
 	case a.cert != "":
@@ -174,11 +184,13 @@ func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, er
 				"system library::No such file or directory, (no key found, wrong pass phrase, or wrong file format?)", a.cert)
 		}
 		shown, _ := hardware.ParseCertificate(file) // an invalid certificate yields an empty subject
-		if r.User, r.Impersonate = shown.Subject, nil; shown.Subject == kubeletClientSubject {
+		r.User, r.Impersonate = shown.Subject, nil
+		if shown.Subject == kubeletClientSubject {
 			r.User = "kubernetes-admin"
 		}
 	case a.token != "":
-		if r.Impersonate = serviceAccountOf(a.token); r.Impersonate == nil { // the server may know the token from --token-auth-file
+		r.Impersonate = serviceAccountOf(a.token)
+		if r.Impersonate == nil { // the server may know the token from --token-auth-file
 			r.Token = a.token
 		}
 	}

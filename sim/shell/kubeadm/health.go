@@ -80,7 +80,8 @@ func (u *upgrade) runHealthCheckJob(nodes []*corev1.Node) error {
 	if u.version.Minor >= 36 { // upstream raised the timeout in kubernetes/kubernetes#136273
 		jobWithin = time.Minute
 	}
-	skips := u.version.Minor > 30 || u.version.Minor == 30 && u.version.Patch > 0 // upstream added this skip in kubernetes/kubernetes#124570
+	// upstream added this skip in kubernetes/kubernetes#124570
+	skips := u.version.Minor > 30 || u.version.Minor == 30 && u.version.Patch > 0
 	if skips && !slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return !n.Spec.Unschedulable }) {
 		u.Failf(0, "The preflight check \"CreateJob\" was skipped because there are no schedulable Nodes in the cluster.")
 		return nil

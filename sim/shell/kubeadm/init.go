@@ -21,10 +21,11 @@ import (
 // initialization is the state of one run of kubeadm init, or of one of its phases.
 type initialization struct {
 	*invocation
-	release        *api.Release                 // the Kubernetes release of the new cluster
-	cluster        *config.ClusterConfiguration // the new cluster's configuration
-	token          string                       // the bootstrap token with which nodes join
-	certificateKey string                       // the certificate key for joining control plane nodes; "" if certificates are not uploaded
+	release *api.Release                 // the Kubernetes release of the new cluster
+	cluster *config.ClusterConfiguration // the new cluster's configuration
+	token   string                       // the bootstrap token with which nodes join
+	// the certificate key for joining control plane nodes; "" if certificates are not uploaded
+	certificateKey string
 	dryRun         bool
 }
 

@@ -242,7 +242,8 @@ func (i *initialization) bootstrapTokenPhase() error {
 
 // discoverCA returns the CA certificate from the cluster-info ConfigMap.
 func (r *invocation) discoverCA() hardware.Certificate {
-	object, _ := r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo) // a missing ConfigMap is treated as empty
+	// a missing ConfigMap is treated as empty
+	object, _ := r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
 	var text string
 	if info, ok := object.(*corev1.ConfigMap); ok {
 		text = info.Data["kubeconfig"]

@@ -43,17 +43,18 @@ func Program() *program.Program {
 // invocation is the state of one run of kubeadm.
 type invocation struct {
 	*program.Call
-	proc           *sim.Proc // the Proc of kubeadm's own process, not the shell's
-	process        *hardware.Process
-	subphase       string       // the subphase to run, or "" for all
-	version        *api.Release // kubeadm's own version
-	client         api.Client
-	node           string
-	flags          *pflag.FlagSet
-	operands       []string                     // the positional arguments
-	certValidity   pki.Validity                 // certificate validity periods from the cluster's configuration
-	configOverride *config.ClusterConfiguration // the --config of an upgrade, which replaces the cluster's stored configuration
-	advice         program.Advice               // advice to print after the error message
+	proc         *sim.Proc // the Proc of kubeadm's own process, not the shell's
+	process      *hardware.Process
+	subphase     string       // the subphase to run, or "" for all
+	version      *api.Release // kubeadm's own version
+	client       api.Client
+	node         string
+	flags        *pflag.FlagSet
+	operands     []string     // the positional arguments
+	certValidity pki.Validity // certificate validity periods from the cluster's configuration
+	// the --config of an upgrade, which replaces the cluster's stored configuration
+	configOverride *config.ClusterConfiguration
+	advice         program.Advice // advice to print after the error message
 }
 
 // phaseNode returns this machine as a phases.Node. cluster is nil on a worker.
@@ -179,7 +180,8 @@ func (r *invocation) parseFlags(verb string, args []string) error {
 		return fmt.Errorf("%w (or not modelled by ksim for kubeadm %s)", err, verb)
 	}
 	r.operands = f.Args()
-	if f.Changed("kubelet-version") && r.version.Minor >= 20 { // --kubelet-version was deprecated in v1.18 and removed in v1.20
+	// --kubelet-version was deprecated in v1.18 and removed in v1.20
+	if f.Changed("kubelet-version") && r.version.Minor >= 20 {
 		r.advice = upgradeNodeAdvice()
 		return errors.New("unknown flag: --kubelet-version")
 	}

@@ -96,7 +96,8 @@ const restartsEtcdSince = 31
 // manifestUpgrader replaces the static pod manifests during an upgrade and can roll them back.
 type manifestUpgrader struct {
 	*upgrade
-	temp, backup, etcdBackup string            // directories for the new manifests, the old manifests and the etcd data backup
+	// directories for the new manifests, the old manifests and the etcd data backup
+	temp, backup, etcdBackup string
 	hashes                   map[string]string // the hash of each component's manifest before the upgrade
 	moved                    []string          // the components whose old manifest has been moved to the backup directory
 	serverChanges            bool              // the upgrade changes the API server's manifest
@@ -181,7 +182,8 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		return fmt.Errorf("etcd cluster is not healthy: %w", err)
 	}
 	disk := s.Env.Machine.Disk()
-	if err := disk.CopyDir(disk, etcdDataDir, s.etcdBackup+"/etcd"); err != nil { // kubeadm runs cp -r into an existing directory, hence the subdirectory
+	// kubeadm runs cp -r into an existing directory, hence the subdirectory
+	if err := disk.CopyDir(disk, etcdDataDir, s.etcdBackup+"/etcd"); err != nil {
 		return fmt.Errorf("failed to back up etcd data: %w", err)
 	}
 	installed := s.installedEtcdVersion()
@@ -372,7 +374,8 @@ func (s *manifestUpgrader) waitForPodsRunning(component string) error {
 func (s *manifestUpgrader) rollback(failed string, err error) error {
 	for _, name := range s.moved {
 		if name != etcdName || failed == etcdName {
-			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml") // cannot fail: the manifest was moved to the backup earlier
+			// cannot fail: the manifest was moved to the backup earlier
+			_ = s.Env.Machine.Disk().Rename(s.backup+"/"+name+".yaml", manifestDir+name+".yaml")
 		}
 	}
 	return fmt.Errorf("couldn't upgrade control plane. kubeadm has tried to recover everything into the earlier state. "+

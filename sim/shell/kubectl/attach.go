@@ -52,7 +52,8 @@ func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
 	if k.boolFlag("stdin") && !k.Stdin.IsTerminal() {
 		input = k.Stdin.ReadAll(k.proc)
 	}
-	_, _ = k.containerRequest(pod, "attach", container, url.Values{"stdin": {input}}) // ignore errors: if the container has exited, its log is still shown
+	// ignore errors: if the container has exited, its log is still shown
+	_, _ = k.containerRequest(pod, "attach", container, url.Values{"stdin": {input}})
 	if k.boolFlag("tty") {
 		k.process.OnTerm(func() { k.process.Go("interrupt", func(p *sim.Proc) { k.interrupt(p, pod, container) }) })
 	}

@@ -28,7 +28,8 @@ var completionTypes = [...][2]string{
 	{"kubectl logs", "/pods"}, {"kubectl exec", "/pods"},
 	{"kubectl certificate", "/certificatesigningrequests"},
 	{"kubectl get", ""}, {"kubectl describe", ""}, {"kubectl delete", ""}, {"kubectl edit", ""}, {"kubectl explain", ""},
-	{"kubectl label", ""}, {"kubectl annotate", ""}, {"kubectl patch", ""}, {"kubectl wait", ""}, // "" means that all types are accepted
+	// "" means that all types are accepted
+	{"kubectl label", ""}, {"kubectl annotate", ""}, {"kubectl patch", ""}, {"kubectl wait", ""},
 }
 
 // partialCommandLine is the parsed form of a command line that is still being typed.

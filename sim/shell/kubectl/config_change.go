@@ -65,7 +65,8 @@ func setContext(k *kubectl, c *kubeconfig, args []string) error {
 	if context == nil {
 		done, context = "created", c.addContext(name)
 	}
-	for flag, to := range map[string]*string{"namespace": &context.Context.Namespace, // any order: each iteration sets a different field
+	// any order: each iteration sets a different field
+	for flag, to := range map[string]*string{"namespace": &context.Context.Namespace,
 		"cluster": &context.Context.Cluster, "user": &context.Context.User} {
 		if k.flags.Changed(flag) {
 			*to = k.stringFlag(flag)

@@ -191,7 +191,8 @@ func (d *debugger) addEphemeralContainer(pod *corev1.Pod) (string, error) {
 	for _, other := range append(slices.Clone(pod.Spec.EphemeralContainers), added) {
 		order = append(order, object{"name": other.Name})
 	}
-	patch, _ := json.Marshal(object{"spec": object{"ephemeralContainers": []any{added}, // cannot fail: the value is plain data
+	// cannot fail: the value is plain data
+	patch, _ := json.Marshal(object{"spec": object{"ephemeralContainers": []any{added},
 		"$setElementOrder/ephemeralContainers": order}})
 	_, err := d.do(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
 		Namespace: pod.Namespace, Name: pod.Name, Patch: patch, PatchType: types.StrategicMergePatchType})
@@ -257,7 +258,8 @@ func (d *debugger) stripCopy(pod, original *corev1.Pod) {
 	}
 	for i := range pod.Spec.Containers {
 		c := &pod.Spec.Containers[i]
-		for flag, probe := range map[string]**corev1.Probe{"keep-liveness": &c.LivenessProbe, // any order: each probe is cleared independently
+		// any order: each probe is cleared independently
+		for flag, probe := range map[string]**corev1.Probe{"keep-liveness": &c.LivenessProbe,
 			"keep-readiness": &c.ReadinessProbe, "keep-startup": &c.StartupProbe} {
 			if !d.boolFlag(flag) {
 				*probe = nil

@@ -99,7 +99,8 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		err := d.drainNode(node.Name)
 		if err == nil {
 			done := "drained"
-			if d.Minor <= 22 && *d.lastPodOperation != "" { // up to v1.22, kubectl reuses the pod printer and so repeats its last operation
+			// up to v1.22, kubectl reuses the pod printer and so repeats its last operation
+			if d.Minor <= 22 && *d.lastPodOperation != "" {
 				done = *d.lastPodOperation
 			}
 			d.Printf("node/%s %s%s\n", node.Name, done, d.dry.suffix())

@@ -122,7 +122,8 @@ func standardMessage(err error) (text string, known bool) {
 				host), true
 		}
 		text := err.Error()
-		if _, rest, found := strings.Cut(text, "\": "); found { // drop the method and URL, leaving what url.Error.Err would contain
+		// drop the method and URL, leaving what url.Error.Err would contain
+		if _, rest, found := strings.Cut(text, "\": "); found {
 			text = rest
 		}
 		return "Unable to connect to the server: " + text, true

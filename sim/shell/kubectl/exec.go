@@ -76,7 +76,8 @@ func (k *kubectl) execTarget(name string) (*corev1.Pod, string, error) {
 // execInContainer runs a command in a container and waits for it to finish.
 func (k *kubectl) execInContainer(pod *corev1.Pod, container string, options url.Values) (e containerd.ExecResult, err error) {
 	text, err := k.containerRequest(pod, "exec", container, options)
-	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") { // this error arrives over the exec stream, not as an API status
+	// this error arrives over the exec stream, not as an API status
+	if err != nil && strings.HasPrefix(err.Error(), "Internal error occurred") {
 		err = errors.New(err.Error())
 	}
 	if err != nil {

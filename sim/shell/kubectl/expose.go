@@ -122,12 +122,14 @@ func (k *kubectl) podLabels(at *resourceInfo) (map[string]string, error) {
 	var found map[string]string
 	switch obj := at.object.(type) {
 	case *corev1.Pod:
-		if found = obj.Labels; len(found) == 0 {
+		found = obj.Labels
+		if len(found) == 0 {
 			return nil, errors.New(failed + "the pod has no labels and cannot be exposed")
 		}
 		return found, nil
 	case *corev1.Service:
-		if found = obj.Spec.Selector; found == nil {
+		found = obj.Spec.Selector
+		if found == nil {
 			return nil, errors.New(failed + "the service has no pod selector set")
 		}
 		return found, nil

@@ -162,7 +162,8 @@ func (k *kubectl) connect() error {
 	if admin.IsGradingOnClusterMachine(k.Env) && k.stringFlag("context") == "" {
 		at.namespace = metav1.NamespaceDefault
 	}
-	if k.namespace = k.stringFlag("namespace"); k.namespace == "" {
+	k.namespace = k.stringFlag("namespace")
+	if k.namespace == "" {
 		k.namespace = at.namespace
 	}
 	trusted := at.server != "" || k.boolFlag("insecure-skip-tls-verify") || k.stringFlag("certificate-authority") != ""

@@ -138,7 +138,8 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 
 // printTables prints the results as human-readable tables.
 func (g *getter) printTables(found []fetchResult, problems []error) error {
-	if g.sortBy != "" && len(found) > 1 { // with several tables, kubectl looks for the sort field in the tables instead of their rows
+	// with several tables, kubectl looks for the sort field in the tables instead of their rows
+	if g.sortBy != "" && len(found) > 1 {
 		return usagef("couldn't find any field with path %q in the list of objects", "{."+strings.Trim(g.sortBy, "{.}")+"}")
 	}
 	for _, f := range found {

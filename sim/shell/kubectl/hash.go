@@ -32,5 +32,6 @@ func contentHash(obj api.Object) string {
 		panic(err) // cannot fail: the content is always serializable
 	}
 	digits := fmt.Sprintf("%x", sha256.Sum256(text))[:10]
-	return strings.NewReplacer("0", "g", "1", "h", "3", "k", "a", "m", "e", "t").Replace(digits) // upstream replaces these characters to avoid forming offensive words
+	// upstream replaces these characters to avoid forming offensive words
+	return strings.NewReplacer("0", "g", "1", "h", "3", "k", "a", "m", "e", "t").Replace(digits)
 }

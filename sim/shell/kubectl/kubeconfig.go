@@ -142,8 +142,9 @@ type resolvedContext struct {
 	server, user, namespace, authority string
 	groups                             []string // the user's groups, from the client certificate
 	certificateFile                    string
-	token                              string // the user's bearer token; "" if there is none or a certificate takes precedence
-	certificate                        []byte // the client certificate in PEM; nil stands for the cluster's original one
+	// the user's bearer token; "" if there is none or a certificate takes precedence
+	token       string
+	certificate []byte // the client certificate in PEM; nil stands for the cluster's original one
 }
 
 // invalidConfig returns an "Error in configuration" error for a kubeconfig.
@@ -178,7 +179,8 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 		if candidate.Name == user {
 			at.user = user
 			data, _ := candidate.User["client-certificate-data"].(string)
-			at.certificate, _ = base64.StdEncoding.DecodeString(data) // missing or invalid data stands for the cluster's original certificate
+			// missing or invalid data stands for the cluster's original certificate
+			at.certificate, _ = base64.StdEncoding.DecodeString(data)
 			if data == "" {
 				at.certificateFile, _ = candidate.User["client-certificate"].(string)
 			}

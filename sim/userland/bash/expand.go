@@ -311,7 +311,8 @@ func (r *runner) estimateReplacementSize(words ...*syntax.Word) int {
 			return true
 		})
 	}
-	r.Budget.Spend(r.proc, program.Steps, read/bytesPerStep) // an exceeded budget is reported when the caller charges the size
+	// an exceeded budget is reported when the caller charges the size
+	r.Budget.Spend(r.proc, program.Steps, read/bytesPerStep)
 	return min(size, tooLarge)
 }
 

@@ -16,7 +16,8 @@ func (r *runner) runFor(cmd *syntax.ForClause, io program.Streams) {
 	words := r.params
 	if loop.InPos.IsValid() {
 		var ok bool
-		if words, ok = r.expandFields(io, loop.Items...); !ok {
+		words, ok = r.expandFields(io, loop.Items...)
+		if !ok {
 			return
 		}
 	}

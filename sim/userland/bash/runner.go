@@ -16,11 +16,13 @@ import (
 // runner is the interpreter state of a Shell while it executes statements.
 type runner struct {
 	*Shell
-	proc                  *sim.Proc
-	cause                 sim.EventID                // the trace event of the scenario step or command that started the shell
-	conditionDepth        int                        // number of enclosing conditions; inside one, a failure does not trigger set -e
-	exiting               bool                       // the shell is exiting
-	keepShell             bool                       // only the current command is aborted, for exceeding a limit; the shell stays open
+	proc  *sim.Proc
+	cause sim.EventID // the trace event of the scenario step or command that started the shell
+	// number of enclosing conditions; inside one, a failure does not trigger set -e
+	conditionDepth int
+	exiting        bool // the shell is exiting
+	// only the current command is aborted, for exceeding a limit; the shell stays open
+	keepShell             bool
 	returning             bool                       // the current function or sourced file is returning
 	loopDepth             int                        // number of enclosing loops
 	loopsToExit           int                        // number of loops that a break or continue still has to exit
@@ -403,7 +405,8 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 		if v := recover(); v == (sigpipe{}) {
 			r.Status = program.ExitPipe
 			if r.charge(program.Steps, 0, io) { // otherwise the write failed because of the budget, not a broken pipe
-				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf" // echo and printf are builtins, so SIGPIPE terminates the shell itself
+				// echo and printf are builtins, so SIGPIPE terminates the shell itself
+				r.exiting = r.exiting || args[0] == "echo" || args[0] == "printf"
 			}
 		} else if v != nil {
 			panic(v)

@@ -126,7 +126,8 @@ func (r *runner) testBuiltin(args []string, io program.Streams) int {
 // evalTestArgs evaluates the arguments of test according to their number, as POSIX specifies. -o has lower precedence
 // than -a.
 func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
-	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) { // A heuristic: the cost of scanning all arguments at each recursion level.
+	// A heuristic: the cost of scanning all arguments at each recursion level.
+	if !r.Budget.Spend(r.proc, program.Steps, len(args)/50) {
 		return false, ""
 	}
 	if len(args) > 3 || len(args) == 3 && args[0] != "!" && !isBinary(args[1]) {

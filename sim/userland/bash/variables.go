@@ -192,7 +192,8 @@ func (r *runner) assignArray(v expand.Variable, a *syntax.Assign, table bool, io
 	for _, item := range a.Array.Elems {
 		if item.Index != nil {
 			var ok bool
-			if next, ok = r.assignElement(next, &syntax.Assign{Index: item.Index, Value: item.Value}, io); !ok {
+			next, ok = r.assignElement(next, &syntax.Assign{Index: item.Index, Value: item.Value}, io)
+			if !ok {
 				return v, false
 			}
 			continue
@@ -267,7 +268,8 @@ func setElement(v expand.Variable, index int, value string) expand.Variable {
 	}
 	at, found := index, index < len(v.List)
 	if v.Indexes != nil {
-		if at, found = slices.BinarySearch(v.Indexes, index); !found {
+		at, found = slices.BinarySearch(v.Indexes, index)
+		if !found {
 			v.Indexes = slices.Insert(v.Indexes, at, index)
 		}
 	}

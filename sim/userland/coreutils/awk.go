@@ -26,7 +26,8 @@ func awk(c *call) int {
 	var text string
 	switch {
 	case *file != "":
-		if text, ok = c.ReadFile(*file); !ok {
+		text, ok = c.ReadFile(*file)
+		if !ok {
 			return exitTrouble
 		}
 	case len(args) == 0:

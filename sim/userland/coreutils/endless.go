@@ -35,7 +35,8 @@ func (*instructionLimiter) Err() error { return nil }
 func (p *instructionLimiter) spend(n int) {
 	p.remaining -= n
 	if p.remaining < 0 {
-		p.call.Spend(program.Steps, math.MaxInt32) // exhaust the budget so that the shell terminates the program like any runaway loop
+		// exhaust the budget so that the shell terminates the program like any runaway loop
+		p.call.Spend(program.Steps, math.MaxInt32)
 	}
 }
 

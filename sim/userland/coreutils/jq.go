@@ -32,8 +32,9 @@ type jqRun struct {
 	code                                                            *gojq.Code
 	values                                                          []any
 	status                                                          int
-	lastResult                                                      any // the most recent output value, which determines the status for -e
-	hasResult                                                       bool
+	// the most recent output value, which determines the status for -e
+	lastResult any
+	hasResult  bool
 }
 
 func jq(c *call) int {
@@ -55,7 +56,8 @@ func jq(c *call) int {
 		return jqExitUsage
 	}
 	c.Args = append([]string{"jq"}, args...)
-	if args, ok = o.parse(jqExitUsage); !ok {
+	args, ok = o.parse(jqExitUsage)
+	if !ok {
 		return jqExitUsage
 	}
 	if *f.indent < -1 || *f.indent > 7 {

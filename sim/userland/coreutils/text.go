@@ -110,7 +110,8 @@ func eachFile(c *call, files []string, show func(name string, from *program.Pipe
 		from := c.Stdin
 		if name != "-" {
 			var ok bool
-			if from, ok = c.Open(name); !ok {
+			from, ok = c.Open(name)
+			if !ok {
 				status = 1
 				continue
 			}

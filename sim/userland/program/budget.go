@@ -43,10 +43,11 @@ func Limits() []string {
 
 // Budget tracks the work done by a command and its children, both in the current second of virtual time and in total.
 type Budget struct {
-	windowStart      sim.Time
-	spent            [len(limits)]int
-	total            [len(limits)]int
-	SpinWhenExceeded bool // a command over its budget is not terminated, but keeps a CPU busy without progress until it is killed
+	windowStart sim.Time
+	spent       [len(limits)]int
+	total       [len(limits)]int
+	// a command over its budget is not terminated, but keeps a CPU busy without progress until it is killed
+	SpinWhenExceeded bool
 	// SpinStart is when the command began to spin, or 0 if it has not.
 	SpinStart       sim.Time
 	lastRequestTime sim.Time // time of the last network request

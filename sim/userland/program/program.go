@@ -56,12 +56,13 @@ type Call struct {
 
 // Login describes an interactive shell nested inside another, as opened by ssh or su.
 type Login struct {
-	Env             *Environment
-	ExitMessage     string                     // the message printed when the nested shell exits
-	Find            func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
-	IsAlive         func() bool                // reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
-	OnExit          func()                     // if not nil, called when the nested shell exits
-	FollowUpCommand string                     // a command to run in the outer shell after the nested one exits; may be empty
+	Env         *Environment
+	ExitMessage string                     // the message printed when the nested shell exits
+	Find        func(name string) *Program // looks up programs in the nested shell; if nil, the outer shell's are used
+	// reports whether the shell's container still exists; if nil, the shell lasts as long as its machine
+	IsAlive         func() bool
+	OnExit          func() // if not nil, called when the nested shell exits
+	FollowUpCommand string // a command to run in the outer shell after the nested one exits; may be empty
 }
 
 // Confirm prints a question and returns one line of standard input as the answer. At EOF the answer is "y", because a

@@ -33,7 +33,8 @@ func date(c *program.Call) int {
 	now := c.Env.Machine.Clock().Now().UTC()
 	if given := cmp.Or(*set, *at); given != "" {
 		var ok bool
-		if now, ok = parseDate(given, now); !ok {
+		now, ok = parseDate(given, now)
+		if !ok {
 			return c.Failf(1, "date: invalid date '%s'", given)
 		}
 	}

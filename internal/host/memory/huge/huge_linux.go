@@ -22,7 +22,8 @@ var alignmentPadding strings.Builder
 func init() {
 	percent, _ := syscall.Getenv("GOGC")
 	limit, _ := syscall.Getenv("GOMEMLIMIT")
-	if percent != "" || limit != "" || !hugePagesNeedMadvise() { // do not interfere if the user has configured the garbage collector
+	// do not interfere if the user has configured the garbage collector
+	if percent != "" || limit != "" || !hugePagesNeedMadvise() {
 		return
 	}
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.

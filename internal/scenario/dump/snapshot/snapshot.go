@@ -50,7 +50,8 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 		if c.Deleted || isTransientKey(key) {
 			return nil
 		}
-		if held += int64(perKey + len(key) + len(c.Value)); held > most {
+		held += int64(perKey + len(key) + len(c.Value))
+		if held > most {
 			return tooMany
 		}
 		newest[key] = bytes.Clone(c.Value) // copy the value so that its database page can be freed
@@ -61,7 +62,8 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	}
 	var text dump.Snapshot
 	for _, key := range slices.Sorted(maps.Keys(newest)) {
-		if addObject(&text, key, newest[key]); int64(text.Len()) > most {
+		addObject(&text, key, newest[key])
+		if int64(text.Len()) > most {
 			return nil, tooMany
 		}
 		delete(newest, key)
@@ -163,7 +165,8 @@ func decode(value []byte) (api.Object, error) {
 	if err := obj.Unmarshal(wrapped.Raw); err != nil {
 		return nil, err
 	}
-	if obj.GetObjectKind().SetGroupVersionKind(gvk); gvk == resourceOf(gvk).GVK {
+	obj.GetObjectKind().SetGroupVersionKind(gvk)
+	if gvk == resourceOf(gvk).GVK {
 		return obj, nil
 	}
 	text, err := json.Marshal(obj)

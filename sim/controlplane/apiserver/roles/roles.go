@@ -37,7 +37,8 @@ var Kinds = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Ro
 func Default(minor int) Set {
 	r := tableParser{minor: minor, set: Set{}, aggregated: map[string][]*rbacv1.ClusterRole{}, bootstrap: true}
 	r.parse(defaultTable)
-	for _, sum := range [...]string{"view", "edit", "admin"} { // order matters: each of these roles aggregates the previous one
+	// order matters: each of these roles aggregates the previous one
+	for _, sum := range [...]string{"view", "edit", "admin"} {
 		r.aggregate(sum)
 	}
 	return r.set

@@ -36,7 +36,9 @@ func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 		return fwk.NewStatus(code, interPodAffinity, reason)
 	}
 	unresolvable := fwk.UnschedulableAndUnresolvable
-	if f.Minor < 12 { // before v1.12, preemption still tried such nodes (v1.11, v1.12 pkg/scheduler/core/generic_scheduler.go nodesWherePreemptionMightHelp)
+	// before v1.12, preemption still tried such nodes (v1.11, v1.12 pkg/scheduler/core/generic_scheduler.go
+	// nodesWherePreemptionMightHelp)
+	if f.Minor < 12 {
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
@@ -75,10 +77,11 @@ func (m termCounts) clone() termCounts {
 
 // affinityFilterState is the state that InterPodAffinity's PreFilter computes for its Filter.
 type affinityFilterState struct {
-	affinity, antiAffinity             []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
-	namespaceLabels                    map[string]string  // labels of the pod's namespace
-	existingAntiAffinityCounts         termCounts         // existing pods whose anti-affinity matches the pod
-	affinityCounts, antiAffinityCounts termCounts         // existing pods that match the pod's affinity and anti-affinity terms
+	affinity, antiAffinity     []fwk.AffinityTerm // the pod's required terms, with namespace selectors resolved
+	namespaceLabels            map[string]string  // labels of the pod's namespace
+	existingAntiAffinityCounts termCounts         // existing pods whose anti-affinity matches the pod
+	// existing pods that match the pod's affinity and anti-affinity terms
+	affinityCounts, antiAffinityCounts termCounts
 }
 
 // Clone implements fwk.StateData.
@@ -192,7 +195,8 @@ func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.P
 func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.InterPodAffinityFilter).(*affinityFilterState)
 	switch {
-	case pl.features.Minor < 19 && s.violatesExistingAntiAffinity(node): // up to v1.18, existing pods' anti-affinity is checked first
+	// up to v1.18, existing pods' anti-affinity is checked first
+	case pl.features.Minor < 19 && s.violatesExistingAntiAffinity(node):
 		return pl.existingAntiAffinityMismatch
 	case !s.satisfiesAffinity(pod, node):
 		return pl.affinityMismatch

@@ -58,9 +58,10 @@ type spreadScoreState struct {
 	requireAllTopologies bool                   // ignore nodes that lack any of the topology keys
 	ignored              map[*fwk.NodeInfo]bool // nodes that lack a topology key
 	domains              []*fwk.Domains
-	counts               [][]int64 // matching pods per domain; negative if it has no feasible node; nil for hostname constraints
-	tables               [][]int32 // matching pods per node, by constraint
-	weights              []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
+	// matching pods per domain; negative if it has no feasible node; nil for hostname constraints
+	counts  [][]int64
+	tables  [][]int32 // matching pods per node, by constraint
+	weights []uint64  // weight of each constraint, as a fixed-point number with 32 fractional bits
 }
 
 // Clone implements fwk.StateData.

@@ -17,7 +17,8 @@ type PreEnqueueCheck func(pod *fwk.PodInfo) bool
 // once their backoff expires. check may be nil.
 func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.Change, check PreEnqueueCheck) {
 	interest := q.isEventOfInterest(change.Event)
-	if interest || q.config.Features.Minor < 30 { // before v1.30, even unregistered events are recorded (v1.29, v1.30 internal/queue/scheduling_queue.go)
+	// before v1.30, even unregistered events are recorded (v1.29, v1.30 internal/queue/scheduling_queue.go)
+	if interest || q.config.Features.Minor < 30 {
 		q.recordInFlightChanges(change)
 	}
 	if len(q.unschedulable) > 0 && interest {

@@ -66,7 +66,8 @@ func (d *Documents) Index(custom []*api.Resource) ([]byte, error) {
 		path := discovery.Path(v.GroupVersion)
 		paths[path[1:]] = object{"serverRelativeURL": "/openapi/v3" + path + "?hash=" + d.hash(v)}
 	}
-	maps.DeleteFunc(d.cache, func(name string, _ document) bool { // drop cached documents for versions whose last CRD was deleted
+	// drop cached documents for versions whose last CRD was deleted
+	maps.DeleteFunc(d.cache, func(name string, _ document) bool {
 		return strings.HasPrefix(name, "/") && paths[name[1:]] == nil
 	})
 	return json.Marshal(object{"paths": paths})

@@ -101,7 +101,8 @@ func (w *writer) defineKind(e *endpoint) string {
 		name = w.defineCustom(e.kind, stored.Version)
 	case e.kind == api.CustomResourceDefinitions.GVK:
 		name = w.define(reflect.TypeFor[crd.Definition]())
-	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1": // these two beta versions have fewer required fields
+	// these two beta versions have fewer required fields
+	case e.untyped, version == "extensions/v1beta1", version == "apps/v1beta1":
 		name = w.defineCustom(e.kind, &crd.Version{})
 	default:
 		name = w.define(reflect.TypeOf(obj).Elem())
@@ -234,7 +235,8 @@ func (w *writer) parameter(in, name, kind, description string) object {
 		return p
 	}
 	maps.Copy(p, value)
-	if name == "name" || name == "dryRun" || name == "fieldValidation" { // inline these; kubectl does not resolve references to dryRun or fieldValidation
+	// inline these; kubectl does not resolve references to dryRun or fieldValidation
+	if name == "name" || name == "dryRun" || name == "fieldValidation" {
 		return p
 	}
 	shared := fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(description)))

@@ -160,7 +160,8 @@ func (w *writer) schemaFor(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[json.RawMessage](), reflect.TypeFor[any](), reflect.TypeFor[crd.SchemaOrBool]():
 		return object{}
-	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64](): // float: only the type is inspected, no arithmetic is done
+	// float: only the type is inspected, no arithmetic is done
+	case reflect.TypeFor[json.Number](), reflect.TypeFor[float64]():
 		return object{"type": "number", "format": "double"}
 	case reflect.TypeFor[[]byte]():
 		return object{"type": "string", "format": "byte"}

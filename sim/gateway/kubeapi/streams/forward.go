@@ -206,7 +206,8 @@ func (f *forwarder) serveRequest(p *sim.Proc, c *forwardedConn, requests *bufio.
 			return false, err
 		}
 	}
-	request.Close = request.Close || request.ContentLength != 0 // the request body is never read, so the connection cannot be reused
+	// the request body is never read, so the connection cannot be reused
+	request.Close = request.Close || request.ContentLength != 0
 	f.write(c.dataStream, encodePage(page, request))
 	return !request.Close, nil
 }

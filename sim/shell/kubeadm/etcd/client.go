@@ -78,7 +78,8 @@ func (c *Client) retry(attempt func() error) error {
 		case c.release.Minor < backoffSince, c.release.Minor < pollingSince && n == steps:
 			return err
 		case c.release.Minor >= pollingSince:
-			const within, every = 2 * time.Minute, 500 * time.Millisecond // kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
+			// kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
+			const within, every = 2 * time.Minute, 500 * time.Millisecond
 			if c.proc.Now().Sub(began) >= within {
 				return err
 			}

@@ -42,7 +42,8 @@ func (p *describer) node(n *corev1.Node) error {
 	}
 	p.nodeStatus(n)
 	p.nodePods(n, pods)
-	p.eventsOf(n, "Node", n.UID, types.UID(n.Name)) // controllers refer to a Node by its UID, but kubelets use its name as the UID
+	// controllers refer to a Node by its UID, but kubelets use its name as the UID
+	p.eventsOf(n, "Node", n.UID, types.UID(n.Name))
 	return nil
 }
 
