@@ -47,8 +47,8 @@ An exam is a file that names several drills. You do them one after the other, an
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Session, "session", "", "play this `file`, a saved session or a script, instead of a person")
-	flags.StringVar(&o.Student, "student", "", "`ID` of a student, which gives the seed")
+	flags.StringVar(&o.Session, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
+	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
 	return cmd

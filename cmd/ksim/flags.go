@@ -28,7 +28,7 @@ func addSetFlag(cmd *cobra.Command, p *[]string) {
 }
 
 func addExpectFlag(cmd *cobra.Command, p *bool) {
-	cmd.Flags().BoolVar(p, "expect", false, "judge the expectations of a built-in scenario even if --set changes it")
+	cmd.Flags().BoolVar(p, "expect", false, "check the expectations of a built-in scenario even if --set changes it")
 }
 
 func addSpeedFlag(cmd *cobra.Command, p *cli.Speed) {
@@ -41,7 +41,7 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.Speed) {
 func addShardFlags(cmd *cobra.Command, o *studies.Shards) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.Shard, "shard", "", "`i/n`: do only this part of the runs, and write JSON lines for ksim merge")
-	flags.StringVar(&o.Results, "results", "", "`file` for the lines of --shard; an interrupted shard continues there")
+	flags.StringVar(&o.Results, "results", "", "output `file` for --shard; an interrupted shard resumes from it")
 	cli.CountVar(flags, &o.KubernetesJob, "kubernetes-job", 0,
 		"print the manifest of a Job that does all shards, in this `number` of pods")
 	flags.StringVar(&o.Image, "image", "", "container image with the program ksim, for --kubernetes-job (default: ksim)")

@@ -50,8 +50,8 @@ classroom50.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Class, "class", "", "class list, a CSV `file` with a heading: id, name, email, section")
-	cli.CountVar(flags, &o.Seeds, "seeds", 1, "play each session this often; the lowest score counts")
+	flags.StringVar(&o.Class, "class", "", "class list, a CSV `file` with a header row: id, name, email, section")
+	cli.CountVar(flags, &o.Seeds, "seeds", 1, "replay each session this many times; the lowest score counts")
 	addOutputFlag(cmd, &o.Output, "table", "csv", "json", "junit", "html", "gradescope", "prairielearn", "classroom50")
 	return cmd
 }

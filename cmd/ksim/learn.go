@@ -11,7 +11,7 @@ func newLearnCommand(s *cli.Streams) *cobra.Command {
 	o := &course.Learn{}
 	cmd := &cobra.Command{
 		Use:   "learn [scenario]",
-		Short: "The course: say what will happen, and see whether it does",
+		Short: "Take the course: predict what will happen, then watch it",
 		Long: `The course, on the screen of ksim play. Each lesson is a scenario with
 questions: you say what will happen, watch it, and see the right answer with its
 causes. Before you answer, you can look around in the cluster. After the lessons
@@ -43,7 +43,7 @@ none are asked: ksim shows what differs instead, as ksim run does.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.Answers, "answers", "", "take the answers from this `file`, one a line; -: from standard input")
+	flags.StringVar(&o.Answers, "answers", "", "read the answers from this `file`, one per line; - is standard input")
 	addColorFlag(cmd, &o.Color)
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)

@@ -45,7 +45,7 @@ func Main(args []string, s *cli.Streams) (status int) {
 	root.SetArgs(args)
 	err := root.Execute()
 	if s.Stdout != nil && s.Stdout.Err != nil {
-		s.Note("ksim: the output is not complete: %s", files.Reason(s.Stdout.Err))
+		s.Note("ksim: the output is incomplete: %s", files.Reason(s.Stdout.Err))
 		return cli.ExitInternal
 	}
 	if err != nil && err.Error() != "" {

@@ -39,6 +39,6 @@ Files that the command reads, such as that of ksim whatif -f, must be here, too.
 			return studies.Merge(newRootCommand(s), files, output)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "another format than the shards were asked for")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "output format, if different from the one given to the shards")
 	return cmd
 }

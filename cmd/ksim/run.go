@@ -58,7 +58,7 @@ of ksim always give the same trace.`,
 		"also write a web page to this `file`: timeline, story, the cluster at any moment")
 	cli.FileVarP(flags, &o.JUnit, "junit", "", "also write JUnit XML to this `file`")
 	cli.CountVar(flags, &o.Runs, "runs", 1, "run with this many seeds, one after another, and report the spread")
-	cli.TimeVar(flags, &o.Until, "until", "end at this virtual time at the latest")
+	cli.TimeVar(flags, &o.Until, "until", "stop at this virtual time at the latest")
 	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "show every event, and the full output of all commands")
 	addColorFlag(cmd, &o.Color)
 	addExpectFlag(cmd, &o.Expect)

@@ -39,7 +39,7 @@ session.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	cli.TimeVar(flags, &o.At, "at", "play the scenario's own steps until this virtual time, and open the prompt there")
+	cli.TimeVar(flags, &o.At, "at", "run the scenario's own steps until this virtual time, and open the prompt there")
 	cli.FileVarP(flags, &o.Save, "save", "",
 		"write the session of a script to this `file`, as a scenario that replays it exactly")
 	cli.FileVarP(flags, &o.Transcript, "transcript", "", "also write all input and output to this `file`")

@@ -36,7 +36,7 @@ scenario files of a folder, or the drills of an exam.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Base, "base", "", "`address` of the site, for search engines: https://example.org/ksim/")
-	flags.BoolVar(&o.Engine, "engine", true, "pages can run ksim itself")
+	flags.BoolVar(&o.Engine, "engine", true, "let the pages run ksim in the browser")
 	flags.BoolVar(&o.Open, "open", false, "show the site in your browser; only this computer can see it")
 	return cmd
 }

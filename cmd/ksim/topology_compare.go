@@ -47,12 +47,12 @@ The same command prints the same on each machine.`,
 	}
 	flags := cmd.Flags()
 	flags.DurationVar(&o.Budget, "budget", studies.DefaultBudget,
-		"for about how long runs are added that narrow the ranges")
+		"approximate time to spend on extra runs that narrow the ranges")
 	flags.BoolVar(&o.Every, "every", false, "run every combination of failures, also those equivalent to another one")
 	cli.CountVar(flags, &o.Failures, "failures", studies.DefaultFailures,
-		"how many machines or zones fail at the same time at most: 1 to 4")
+		"maximum number of machines or zones that fail at the same time: 1 to 4")
 	flags.StringVar(&o.Question, "question", "", "the heading of the document that -o html writes")
-	flags.StringVar(&o.Rates, "rates", "", "`file` with how often parts fail, and how long their repair takes")
+	flags.StringVar(&o.Rates, "rates", "", "`file` with failure rates and repair times")
 	flags.StringArrayVar(&o.Set, "set", nil, "`field=value,value` of the cluster, as disk.fsync=1ms,100ms")
 	addOutputFlag(cmd, &o.Output, "table", "json", "html")
 	addShardFlags(cmd, &o.Shards)

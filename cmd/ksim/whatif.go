@@ -56,7 +56,7 @@ is 1 if any loss or drain violates it.`,
 	flags.DurationVar(&o.For, "for", studies.DefaultObservationTime,
 		"how long to run after each loss; with --maintenance, how long each upgrade takes")
 	flags.StringArrayVar(&o.Lose, "lose", nil, "lose only this: node/NAME, zone/NAME or control-plane/NAME")
-	flags.BoolVar(&o.Maintenance, "maintenance", false, "plan an order of drains and upgrades, and play it")
+	flags.BoolVar(&o.Maintenance, "maintenance", false, "plan an order of drains and upgrades, and simulate it")
 	flags.StringArrayVar(&o.Require, "require", nil, "condition in CEL that must hold for every loss and drain")
 	cli.FileVarP(flags, &o.Save, "save", "", "also write the plan of --maintenance to this file, as a scenario")
 	addOutputFlag(cmd, &o.Output, "table", "json")

@@ -138,7 +138,11 @@ func (c *checker) checkTopology(in *Cluster, s *spec.ClusterSpec) {
 		}
 	}
 	single := s.Topology == spec.Single
-	s.ControlPlanes = c.countMachines(&in.ControlPlanes, "controlPlanes", map[bool]int{true: 1, false: defaultHAReplicas}[single])
+	defaultControlPlanes := defaultHAReplicas
+	if single {
+		defaultControlPlanes = 1
+	}
+	s.ControlPlanes = c.countMachines(&in.ControlPlanes, "controlPlanes", defaultControlPlanes)
 	if single && s.ControlPlanes != 1 {
 		c.errorf(&in.ControlPlanes, "controlPlanes: %d, topology single has 1; stacked and external have several",
 			s.ControlPlanes)

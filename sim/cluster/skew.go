@@ -105,7 +105,7 @@ func (s *skewChecker) check(i *componentInstance) {
 			}
 			s.reported[at] = true
 			i.process.Scope().Emit(sim.Event{Level: sim.Story, Reason: "VersionSkew", Object: "machine/" + at.machine,
-				Component: i.component, Message: fmt.Sprintf("%s %s does not go with %s %s on %s: %s "+
+				Component: i.component, Message: fmt.Sprintf("%s %s is not supported with %s %s on %s: %s "+
 					"(kubernetes.io/releases/version-skew-policy, which nothing enforces)", i.component, i.release.Version(),
 					apiServerProgram, server.release.Version(), h.Name, rule)})
 			return

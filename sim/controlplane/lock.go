@@ -267,7 +267,7 @@ func writeAnnotation(object api.Object, record LeaderElectionRecord) {
 	text, err := json.Marshal(recordAnnotation{HolderIdentity: record.HolderIdentity,
 		LeaseDurationSeconds: int(record.LeaseDuration / time.Second), AcquireTime: metav1.NewTime(record.AcquireTime),
 		RenewTime: metav1.NewTime(record.RenewTime), LeaderTransitions: record.Transitions})
-	sim.Assert(err == nil, "a lock record cannot be written: %v", err)
+	sim.Assert(err == nil, "cannot encode a lock record: %v", err)
 	annotations := map[string]string{LeaderAnnotation: string(text)}
 	for key, value := range object.GetAnnotations() { // any order: entries are copied into another map
 		if key != LeaderAnnotation {

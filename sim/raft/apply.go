@@ -376,7 +376,7 @@ func (s *Server) exitAfterRemoval() {
 	for _, x := range s.peers.list {
 		s.logStopped(x)
 	}
-	s.emit(sim.Story, "MemberRemoved", s.config.Name+" was removed from the cluster and ends")
+	s.emit(sim.Story, "MemberRemoved", s.config.Name+" was removed from the cluster and has shut down")
 	if !s.serving.ready { // the member is stopping before it has finished starting
 		s.log.info("etcdmain/main.go:44", "notifying init daemon")
 		s.log.info("etcdmain/main.go:50", "successfully notified init daemon")

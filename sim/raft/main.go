@@ -447,7 +447,7 @@ func (s *Server) terminate() {
 	s.stopping = true
 	s.log.info("osutil/interrupt_unix.go:65", "received signal; shutting down", "signal", "terminated")
 	s.log.info("embed/etcd.go:426", "closing etcd server", s.config.shutdownLogFields()...)
-	s.emit(sim.Story, "MemberStopping", s.config.Name+" was told to stop: it drains its clients")
+	s.emit(sim.Story, "MemberStopping", s.config.Name+" was told to stop and is draining its clients")
 	s.serving.drain(func() {
 		finish := func() {
 			s.emit(sim.Story, "MemberStopped", s.config.Name+" has stopped")

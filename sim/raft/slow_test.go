@@ -72,7 +72,11 @@ func newLatencyBench(t *testing.T, seed uint64, s latencySetup, flags ...string)
 		b.run(2 * time.Second)
 		for i, m := range b.machines {
 			for j, other := range b.machines {
-				if delay := max(s.linkDelay, map[bool]int{true: s.thirdMemberDelay}[i == third || j == third]); i != j {
+				delay := s.linkDelay
+				if i == third || j == third {
+					delay = max(delay, s.thirdMemberDelay)
+				}
+				if i != j {
 					b.dc.SlowLink(m, other, time.Duration(delay)*unit, 0)
 				}
 			}
@@ -136,8 +140,12 @@ func (tb *docTable) addPercentile(title string, percent, measured, n int, times 
 	margin := 2 * math.Sqrt(share*(1-share)/float64(n))
 	low, high := at(share-margin)-tb.noise, at(share+margin)+tb.noise
 	assert.Equal(tb.t, !differs, low <= was && was <= high, "%s: measured %s, ksim %s to %s", title, was, low, high)
+	remark := ""
+	if differs {
+		remark = " (differs)"
+	}
 	fmt.Fprintf(&tb.rows, "| %s | %d | %d%s |\n", title, measured, at(share).Round(ms)/ms,
-		map[bool]string{true: " (differs)"}[differs])
+		remark)
 }
 
 // assertMatchesDoc compares the table with the table of the given name in docs/latency.md.
@@ -194,7 +202,11 @@ func TestRequestsTakeAsLongAsMeasured(t *testing.T) {
 	} {
 		b := newLatencyBench(t, 1, c.setup)
 		times := b.collect(b.startRequestLoop(c.at, requests[c.what], c.pause), c.n)
-		title := fmt.Sprintf("%s | %s%s at m%d", c.setup, map[bool]string{true: "sparse "}[c.pause == sparse], c.what, c.at+1)
+		prefix := ""
+		if c.pause == sparse {
+			prefix = "sparse "
+		}
+		title := fmt.Sprintf("%s | %s%s at m%d", c.setup, prefix, c.what, c.at+1)
 		tb.addPercentile(title, 50, c.median, c.n, times, false)
 	}
 	tb.assertMatchesDoc("requests")
@@ -253,8 +265,12 @@ func TestThroughputIsAsMeasured(t *testing.T) {
 		b.run(length)
 		got := float64(b.server(leader).store.Revision()-before) / length.Seconds()
 		assert.Equal(t, c.differs, math.Abs(got/c.perSecond-1) > 0.15, "%s, %d clients: %g", c.setup, c.clients, got)
+		remark := ""
+		if c.differs {
+			remark = " (differs)"
+		}
 		fmt.Fprintf(&tb.rows, "| %s | clients: %d | %g | %g%s |\n", c.setup, c.clients, c.perSecond, got,
-			map[bool]string{true: " (differs)"}[c.differs])
+			remark)
 	}
 	tb.assertMatchesDoc("throughput")
 }
@@ -292,7 +308,10 @@ func TestSlowElectionsTakeAsLongAsMeasured(t *testing.T) {
 			times = append(times, b.k.Now().Sub(began))
 		}
 		// the shorter series were measured on a busy machine
-		tb.noise = map[bool]time.Duration{true: 11 * ms, false: 500 * ms}[c.n == 30]
+		tb.noise = 500 * ms
+		if c.n == 30 {
+			tb.noise = 11 * ms
+		}
 		tb.addPercentile(fmt.Sprintf("%s | timeout %d ms", c.setup, 10*c.heartbeat), 50, c.median, c.n, times, false)
 	}
 	tb.assertMatchesDoc("elections")

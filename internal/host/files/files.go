@@ -105,7 +105,7 @@ func Edit(program, name, text string) (string, error) {
 	run.Stdout = os.Stdout
 	run.Stderr = os.Stderr
 	if err := run.Run(); err != nil {
-		return "", fmt.Errorf("the editor %q: %w; EDITOR names another", program, err)
+		return "", fmt.Errorf("editor %q: %w; set EDITOR to use another one", program, err)
 	}
 	after, err := os.ReadFile(file.Name())
 	return string(after), err

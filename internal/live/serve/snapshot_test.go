@@ -127,7 +127,9 @@ func (r *realCluster) startInBackground(program, args string) {
 	command.Stdout, command.Stderr = log, log
 	require.NoError(r.t, command.Start())
 	r.t.Cleanup(func() {
-		_, _, _ = command.Process.Kill(), command.Wait(), log.Close() // Wait returns an error for a killed process
+		_ = command.Process.Kill()
+		_ = command.Wait()
+		_ = log.Close() // Wait returns an error for a killed process
 	})
 }
 

@@ -69,7 +69,9 @@ func (s *Session) PreviousBranch() *Branch {
 
 // updateCurrentBranch copies the session's state into the current branch and returns that branch.
 func (s *Session) updateCurrentBranch() *Branch {
-	s.Current.Actions, s.Current.End, s.Current.Report = s.Actions, s.Now(), s.InteractiveRun.Report()
+	s.Current.Actions = s.Actions
+	s.Current.End = s.Now()
+	s.Current.Report = s.InteractiveRun.Report()
 	return s.Current
 }
 

@@ -103,7 +103,11 @@ func TestEachTableOfAStepKeepsItsRows(t *testing.T) {
 func TestLongTableKeepsUnusualRows(t *testing.T) {
 	table := "NAME   STATUS\n"
 	for i := range 80 {
-		table += fmt.Sprintf("p-%02d   %s\n", i, map[bool]string{true: "Pending", false: "Running"}[i == 40])
+		status := "Running"
+		if i == 40 {
+			status = "Pending"
+		}
+		table += fmt.Sprintf("p-%02d   %s\n", i, status)
 	}
 	shown := Output(table, 80, false)
 	assert.Contains(t, shown, "p-40   Pending")

@@ -99,7 +99,11 @@ func NewFilm(run *story.RunRecord) *Film {
 			one.DeletedAt = at(p.Gone)
 		}
 		for _, s := range p.States {
-			one.StatusChanges = append(one.StatusChanges, podStatusChange{at(s.T), s.Status, map[bool]int{true: 1}[s.Ready]})
+			ready := 0
+			if s.Ready {
+				ready = 1
+			}
+			one.StatusChanges = append(one.StatusChanges, podStatusChange{at(s.T), s.Status, ready})
 		}
 		f.Pods = append(f.Pods, one)
 	}
@@ -137,7 +141,7 @@ func (f *Film) addMachines(run *story.RunRecord, at func(sim.Time) float64) {
 		does := ""
 		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") &&
 			!slices.Contains(m.Processes, "kube-apiserver") {
-			does = "load balancer of the API"
+			does = "API load balancer"
 		} else if !slices.Contains(m.Processes, "kubelet") && slices.Contains(m.Processes, "etcd") {
 			does = "etcd"
 		}

@@ -167,8 +167,11 @@ func (p *ScenePair) difference() string {
 		}
 	}
 	if d := p.B.T - p.A.T; d.Abs() > timingTolerance {
-		when := map[bool]string{true: " later in B", false: " earlier in B"}
-		said = append(said, FormatDuration(d.Abs().Round(time.Second))+when[d > 0])
+		when := " earlier in B"
+		if d > 0 {
+			when = " later in B"
+		}
+		said = append(said, FormatDuration(d.Abs().Round(time.Second))+when)
 	}
 	return strings.Join(said, "; ")
 }
@@ -199,8 +202,13 @@ func (s *States) PodCounts(pods []*PodLife) []PodCount {
 			}
 			is := PodCount{}
 			if t < min(p.Marked, p.Gone) && (p.TerminatedAt == 0 || t < p.TerminatedAt) {
-				one := map[bool]int{true: 1}
-				is = PodCount{There: 1, Ready: one[p.readyAt(t)], Serving: one[s.isServing(p, t)]}
+				is = PodCount{There: 1}
+				if p.readyAt(t) {
+					is.Ready = 1
+				}
+				if s.isServing(p, t) {
+					is.Serving = 1
+				}
 			}
 			changes[t] = changes[t].plus(is, 1).plus(was, -1)
 			was = is
@@ -249,7 +257,10 @@ func MeasureRecovery(run *RunRecord) *Recovery {
 	r := &Recovery{Unresolved: append(faults, effects...)}
 	for _, t := range run.Traffic {
 		for _, s := range t.Outages {
-			r.Users = max(r.Users, s.To, map[bool]time.Duration{true: Never}[s.Ongoing])
+			r.Users = max(r.Users, s.To)
+			if s.Ongoing {
+				r.Users = max(r.Users, Never)
+			}
 		}
 	}
 	for w := range pointersTo(run.After.Workloads) {

@@ -257,7 +257,7 @@ func (d *Diff) Lines() []Line {
 		case difference.Confirmed, d.Seeds == 1 && difference.isLarge():
 			lines = append(lines, Line{TonePlain, difference.Text()})
 		case difference.isLarge(), !anyConfirmed:
-			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be chance)"})
+			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be random)"})
 		}
 	}
 	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
@@ -277,7 +277,7 @@ func (d *Diff) Lines() []Line {
 	switch {
 	case len(d.Differences) == 0:
 	case d.Seeds == 1:
-		lines = append(lines, Line{ToneDetail, "from one run of each; ksim run --runs 5 tells effects from chance"})
+		lines = append(lines, Line{ToneDetail, "from one run of each; ksim run --runs 5 rules out random variation"})
 	case d.Medians > 1:
 		lines = append(lines, Line{ToneDetail, fmt.Sprintf("medians of %d runs of each", d.Medians)})
 	}

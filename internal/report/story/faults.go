@@ -72,8 +72,8 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 		events:   partitionEvents,
 	},
 	hardware.FaultInboundCut: {
-		label:    "hears nothing from $peers",
-		sentence: "$machines hears nothing from $peers",
+		label:    "receives nothing from $peers",
+		sentence: "$machines receives nothing from $peers",
 		events:   partitionEvents,
 	},
 	hardware.FaultOutboundCut: {
@@ -105,7 +105,7 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 	},
 	hardware.FaultClockSkew: {
 		label:    "wrong clock: $skew",
-		sentence: "the clock of $machines is wrong by $skew",
+		sentence: "the clock of $machines is off by $skew",
 		events:   []string{"ClockJumped"},
 	},
 }

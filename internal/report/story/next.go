@@ -141,7 +141,7 @@ func (o *forecaster) addTrafficChanges() {
 		if _, failed := next.CountBetween(next.From, o.at); next.From > o.at || failed == 0 {
 			what := "some requests fail"
 			if next.Failed == next.Sent && (next.Ongoing || next.To-next.From >= shortOutage) {
-				what = "no request succeeds any more"
+				what = "all requests start to fail"
 			}
 			add(max(next.From, o.at+1), what)
 		}

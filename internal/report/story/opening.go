@@ -70,7 +70,7 @@ func NotReadyReason(pod *corev1.Pod) string {
 		case "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull":
 			return "the image " + c.Image + " cannot be pulled"
 		case "CrashLoopBackOff":
-			return "container " + c.Name + " crashes again and again"
+			return "container " + c.Name + " keeps crashing"
 		case "ContainerCreating", "PodInitializing":
 		default:
 			return "container " + c.Name + " cannot start: " + cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason)
@@ -78,13 +78,13 @@ func NotReadyReason(pod *corev1.Pod) string {
 	}
 	for _, c := range pod.Status.InitContainerStatuses {
 		if c.State.Terminated == nil && !ptr.Deref(c.Started, false) {
-			return "init container " + c.Name + " has not ended"
+			return "init container " + c.Name + " has not finished"
 		}
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		switch {
 		case c.State.Terminated != nil:
-			return fmt.Sprintf("container %s ended with status %d", c.Name, c.State.Terminated.ExitCode)
+			return fmt.Sprintf("container %s exited with status %d", c.Name, c.State.Terminated.ExitCode)
 		case c.State.Running != nil && !c.Ready:
 			return "container " + c.Name + " is not ready"
 		}

@@ -196,7 +196,7 @@ func (m *runIndex) workloadOutcomes() []Outcome {
 func (m *runIndex) controlPlaneOutcomes() []Outcome {
 	lost := int(m.At(LostWritesChange, "etcd", neverHappened).LostWrites)
 	all := []Outcome{
-		countOutcome("confirmed writes lost", lost),
+		countOutcome("acknowledged writes lost", lost),
 		{Name: "no API server ready", Unit: unitDuration,
 			Amount: m.timeWithout(APIServerChange, func(c Change) bool { return c.State == APIServerReady })},
 		{Name: "shared address on no machine", Unit: unitDuration,
@@ -282,7 +282,7 @@ func recoveryOutcome(run *RunRecord) Outcome {
 // Results of steps.
 const (
 	stepSucceeded    = "succeeded"
-	stepPartlyFailed = "failed in part"
+	stepPartlyFailed = "partly failed"
 	stepFailed       = "failed"
 	stepUnfinished   = "did not finish"
 	stepNotBegun     = "did not begin"

@@ -33,7 +33,7 @@ func describeNodeLost(m *runIndex, s *Scene) []Line {
 			told[e.Name] = true
 			text := eventSentence(e)
 			if e.Setting != "" {
-				text += fmt.Sprintf(" after waiting %s for its turn (%s)", FormatDuration(e.Wait), e.Setting)
+				text += fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), e.Setting)
 			}
 			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T))})
 		}

@@ -26,7 +26,7 @@ func describeReplacement(m *runIndex, s *Scene) []Line {
 		if was != nil && was.Name == p.Name {
 			how += " anew"
 		} else if was != nil {
-			how = "{takes|take} the place of OTHERS"
+			how = "{replaces|replace} OTHERS"
 		}
 		how += m.describeArrival(p)
 		if known[how] == nil {
@@ -101,7 +101,7 @@ func (m *runIndex) describeArrival(p *PodLife) string {
 	case why != nil:
 		return be + "Pending: " + eventSentence(why)
 	case len(m.run.Changes) > 0 && m.At(LeaderChange, "kube-scheduler", p.CreatedAt.Add(pendingThreshold)).Leaderless():
-		return be + "Pending: no scheduler is there to choose a node"
+		return be + "Pending: no scheduler is active"
 	default:
 		return be + "Pending"
 	}

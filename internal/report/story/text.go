@@ -195,7 +195,7 @@ func Hints(run *RunRecord) []Hint {
 // whyQuestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
 // matches any.
 var whyQuestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
-	{"why is it not evicted?", "EvictionRefused"}, {"why has etcd no leader?", "QuorumLost"},
+	{"why is it not evicted?", "EvictionRefused"}, {"why no etcd leader?", "QuorumLost"},
 	{"why Pending?", "FailedScheduling"}, {"why another leader?", "LeaderElection", "Expired"},
 	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
 	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}

@@ -126,7 +126,7 @@ func (t *Topology) checkLoss(failed string, lost func(*PlacedMachine) bool) {
 	case t.Etcd.Members == 1:
 		because = append(because, "the only etcd member")
 	default:
-		because = append(because, fmt.Sprintf("%d of %d etcd members: no majority is left", members, t.Etcd.Members))
+		because = append(because, fmt.Sprintf("%d of %d etcd members: quorum is lost", members, t.Etcd.Members))
 	}
 	if because != nil {
 		t.Single = append(t.Single, SinglePoint{failed, because})

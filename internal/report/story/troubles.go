@@ -149,7 +149,7 @@ func (d *diagnosis) checkControlPlane() {
 	case all > 0 && !etcd.Quorum:
 		why := fmt.Sprintf("etcd has %d of %d members, and needs %d", up, all, needed)
 		if up >= needed {
-			why = "the members of etcd do not reach each other"
+			why = "the etcd members cannot reach each other"
 		}
 		d.add(Problem{What: "nothing can be changed", Why: why, Until: d.firstTimeWhen(writable), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
@@ -182,10 +182,10 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		if !s.Ongoing || !later.IsFailingAt(at) {
 			continue
 		}
-		t := Problem{Rank: RankUsers, What: FailureRate(s) + " of the requests of " + probe.Name + " fail", Until: Never,
+		t := Problem{Rank: RankUsers, What: FailureRate(s) + " of requests from " + probe.Name + " fail", Until: Never,
 			Why: FailureReasons(s), Object: "traffic/" + probe.Name}
 		if _, down := s.TotalSince(at); down {
-			t.What = "all requests of " + probe.Name + " fail"
+			t.What = "all requests from " + probe.Name + " fail"
 		}
 		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
 		const confirmation = 10 * time.Second
@@ -314,7 +314,7 @@ func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 // checkLeaders reports a controller manager or scheduler that has no working leader.
 func (d *diagnosis) checkLeaders() {
 	d.checkLeader("kube-controller-manager", "pods that die are not replaced")
-	d.checkLeader("kube-scheduler", "new pods get no node")
+	d.checkLeader("kube-scheduler", "new pods are not scheduled")
 }
 
 func (d *diagnosis) checkLeader(component, consequence string) {
@@ -531,7 +531,7 @@ func (m *runIndex) podWait(p *PodLife, now sim.Time) (since sim.Time, what strin
 	node := m.At(NodeChange, p.Node, now)
 	switch {
 	case m.stuckTerminating(p, now):
-		return p.Marked, "stays Terminating: no kubelet confirms the end"
+		return p.Marked, "stays Terminating: no kubelet confirms the deletion"
 	case p.Marked <= now:
 		return p.Marked, "is Terminating: its containers have time to end (terminationGracePeriodSeconds)"
 	case p.ScheduledAt > now && m.At(LeaderChange, "kube-scheduler", now).Leaderless():

@@ -253,7 +253,10 @@ func phraseVariant(e *sim.Event) string {
 	case e.How == "" && e.Setting != "":
 		return "Waited"
 	case e.How == "" && objectKind(e.Object) == "lease":
-		return map[bool]string{true: "Heartbeat", false: "Lock"}[objectNamespace(e.Object) == "kube-node-lease"]
+		if objectNamespace(e.Object) == "kube-node-lease" {
+			return "Heartbeat"
+		}
+		return "Lock"
 	}
 	return cmp.Or(e.How, e.Name)
 }

@@ -202,7 +202,7 @@ func (r *ScenarioRun) sortScheduled() {
 	slices.SortStableFunc(r.scheduled, func(a, b scheduledAction) int {
 		return cmp.Or(
 			cmp.Compare(a.at, b.at),
-			map[bool]int{true: -1, false: 1}[a.beforeEvents]-map[bool]int{true: -1, false: 1}[b.beforeEvents],
+			a.tieBreak()-b.tieBreak(),
 		)
 	})
 }
@@ -488,4 +488,12 @@ func Build(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	}
 	c.SetContainerTools(shell.Tools(shellCluster{c}))
 	return shellCluster{c}, nil
+}
+
+// tieBreak orders boundaries that are due at the same time: those that fire before the events come first.
+func (b boundary) tieBreak() int {
+	if b.beforeEvents {
+		return 0
+	}
+	return 1
 }

@@ -23,7 +23,7 @@ const defaultPassThreshold = 600_000
 
 // Errors for requests that do not match the scenario.
 var (
-	ErrNoDrill    = errors.New("the scenario has no drill: nothing is graded in it")
+	ErrNoDrill    = errors.New("the scenario has no drill: it has nothing to grade")
 	ErrOtherDrill = errors.New("the session belongs to another drill")
 )
 

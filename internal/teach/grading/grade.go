@@ -123,7 +123,7 @@ func (o *Request) Do(s *cli.Streams, args []string) error {
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.Failed })
 	all, others := separateUnrelatedFiles(all)
 	if len(others) > 0 {
-		s.Note("ignored, as these are no sessions: %s", printable.Line(layout.JoinLimited(others, 10)))
+		s.Note("ignored, as these are not sessions: %s", printable.Line(layout.JoinLimited(others, 10)))
 	}
 	all = latestPerStudent(all)
 	flagIdenticalSessions(all)

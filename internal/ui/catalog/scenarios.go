@@ -43,7 +43,7 @@ func (o *List) Do(s *cli.Streams, terms []string) error {
 		return cli.WriteJSON(s.Out, rows)
 	}
 	if len(rows) == 0 {
-		s.Note("no built-in scenario fits all of that%s", scenario.SuggestScenarios(query))
+		s.Note("no built-in scenario matches all of that%s", scenario.SuggestScenarios(query))
 		return nil
 	}
 

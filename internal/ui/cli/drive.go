@@ -121,7 +121,7 @@ func (o *SessionOptions) OpenMoment(word string) (*session.Session, error) {
 	} else if drill.IsDrill(in.Scenario) && !in.Moment.HasTime { // a time in the argument means that the user wants to watch instead
 		in.Moment.Drill = "play"
 	} else if o.Student != "" {
-		return nil, fmt.Errorf("--student: %s is no drill: there is nothing to hand in", in.Word)
+		return nil, fmt.Errorf("--student: %s is not a drill: there is nothing to hand in", in.Word)
 	}
 	return o.Open(in)
 }

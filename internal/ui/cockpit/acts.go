@@ -40,7 +40,9 @@ func (c *Cockpit) runCommand(command string) {
 	c.goal = nil
 	c.message = "$ " + first
 	if p := c.page; c.batch && p != nil && p.live { // commands entered together share one output page
-		p.text, p.top, p.follow = append(p.text, "$ "+first), len(p.text), true
+		p.top = len(p.text)
+		p.text = append(p.text, "$ "+first)
+		p.follow = true
 	} else if c.page = nil; c.batch {
 		c.page = &page{title: "Several commands", text: []string{"$ " + first}, live: true, scrollList: scrollList{follow: true}}
 	}
@@ -97,14 +99,14 @@ func (c *Cockpit) undo() {
 }
 
 func (c *Cockpit) redo() {
-	c.message = "There is nothing to do again: you have not undone a command, or typed another since."
+	c.message = "Nothing to redo: you have not undone a command, or have typed another since."
 	if c.session.Redo() {
 		c.showPresent("done again: until " + formatClock(c.session.Now()))
 	}
 }
 
 func (c *Cockpit) applySuggestedFix() {
-	c.message = "The top line names no command."
+	c.message = "The top line suggests no command."
 	if advice := c.session.Advice; advice != nil && c.viewTime == c.session.Now() {
 		c.runCommand(c.onAdminMachine(advice.Command))
 	}
@@ -172,7 +174,7 @@ func (c *Cockpit) inspect(key string) {
 	case key == "l" && (kind == "node" || kind == "machine"):
 		c.openReadOnly("ssh " + name + " journalctl -n 100")
 	case key == "l" || kind == "machine" || len(parts) == 1:
-		c.message = "This row has nothing of that kind. l shows the logs of machines and pods."
+		c.message = "Not available for this row. l shows the logs of machines and pods."
 	case key == "y":
 		c.openReadOnly(c.onAdminMachine("kubectl get " + kind + " " + name + " -o yaml"))
 	default:
@@ -218,7 +220,7 @@ func (c *Cockpit) explain(object string) {
 // openReadOnly opens a page with the output of a read-only command at the time shown.
 func (c *Cockpit) openReadOnly(command string) {
 	c.page = &page{title: "$ " + command, parent: c.page, generate: func(at time.Duration) string {
-		return cmp.Or(c.session.Preview(at, command), "(it prints nothing)")
+		return cmp.Or(c.session.Preview(at, command), "(no output)")
 	}}
 	logs := regexp.MustCompile(`^(kubectl logs|ssh \S+ journalctl) `)
 	c.page.follow = logs.MatchString(command) // logs open scrolled to the end
@@ -302,7 +304,11 @@ func (c *Cockpit) showGrade() {
 	c.session.SaveDrill()
 	c.session.PrintDrillResult(&text, story.Style{Width: c.width - 3})
 	c.session.Drill.GradeUnseen, c.message = false, "You can now look around freely (esc), or go back to before done (u)."
-	c.page = &page{title: "Your grade", keyContext: map[bool]string{true: "lesson"}[c.course != nil],
+	keyContext := ""
+	if c.course != nil {
+		keyContext = "lesson"
+	}
+	c.page = &page{title: "Your grade", keyContext: keyContext,
 		text: linesOf(printable.Text(text.String())), scrollList: scrollList{follow: true}}
 }
 

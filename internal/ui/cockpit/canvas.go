@@ -24,7 +24,12 @@ const (
 	toneSelected = story.ToneStrong + 1 // highlights the selected line
 )
 
-func toneForHealth(unhealthy bool) tone { return map[bool]tone{true: toneBad}[unhealthy] }
+func toneForHealth(unhealthy bool) tone {
+	if unhealthy {
+		return toneBad
+	}
+	return tonePlain
+}
 
 type cell struct {
 	char string // "" for the second cell of a wide character
@@ -356,7 +361,10 @@ func (c *Cockpit) drawList(l *scrollList, b box) {
 	for row, shown := range slices.Concat(l.header, l.lines[l.top:min(l.top+l.visibleRows, len(l.lines))]) {
 		i, y := l.top+row-len(l.header), b.y+row
 		selected := l == c.focusedList() && i == l.cursor && shown.selectable()
-		mark := map[bool]string{true: ">", false: " "}[selected]
+		mark := " "
+		if selected {
+			mark = ">"
+		}
 		c.drawText(b.x-1, y, shown.tone, mark+clip(shown.text, b.width))
 		if selected {
 			c.highlight(b.x-1, y, b.width+2)

@@ -40,7 +40,7 @@ func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 // showClients shows how to connect real clients.
 func (c *Cockpit) showClients() {
 	if c.clients == nil {
-		c.message = "No real client can connect. ksim play --listen opens ports for them."
+		c.message = "Real clients cannot connect. ksim play --listen opens ports for them."
 		return
 	}
 	c.page = &page{title: "For your own kubectl and etcdctl, type this in another terminal", text: c.clients.EnvLines}

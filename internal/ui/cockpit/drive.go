@@ -56,7 +56,11 @@ func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.
 		var next <-chan time.Time
 		switch {
 		case c.clients != nil: // serve real clients between frames
-			c.serveClients(map[bool]time.Duration{true: 2 * frameTime, false: frameTime}[prepared],
+			wait := frameTime
+			if prepared {
+				wait = 2 * frameTime
+			}
+			c.serveClients(wait,
 				func() bool { return len(events) > 0 })
 			next = time.After(0)
 		case c.isTimeAdvancing():

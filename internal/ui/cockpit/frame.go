@@ -142,13 +142,20 @@ func (f *frame) truePodState(pod *corev1.Pod) string {
 		return "ended"
 	}
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
-	return map[bool]string{true: "runs"}[slices.ContainsFunc(pod.Status.ContainerStatuses, runs)]
+	if slices.ContainsFunc(pod.Status.ContainerStatuses, runs) {
+		return "runs"
+	}
+	return ""
 }
 
 func (f *frame) computeCounters() {
 	add := func(what string, is, want int, wrong bool) {
 		wrong = wrong || is < want
-		f.counts[what] = headerCounter{what + " " + formatRatio(is, want) + map[bool]string{true: " !"}[wrong], wrong}
+		mark := ""
+		if wrong {
+			mark = " !"
+		}
+		f.counts[what] = headerCounter{what + " " + formatRatio(is, want) + mark, wrong}
 	}
 	voters, all := f.states.Voters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")

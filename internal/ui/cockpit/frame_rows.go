@@ -126,7 +126,10 @@ func (f *frame) addMachines() {
 			r.wideState = ""
 			fault = ""
 		case r.rank == rankWorker && counts == "":
-			r.state = map[bool]string{true: "NotReady", false: "no pods"}[lost]
+			r.state = "no pods"
+			if lost {
+				r.state = "NotReady"
+			}
 		case r.wideState != "":
 			r.wideState = joinNonEmpty(fault, r.wideState)
 		}
@@ -221,7 +224,10 @@ func (f *frame) describeRole(machine truth.Machine) (rank int, role, wide string
 		if !m.Up {
 			return rankControl, etcdDownLabel, etcdDownLabel
 		}
-		does := map[bool]string{true: "LEADER", false: m.Role}[m.Name == f.etcd.Leader]
+		does := m.Role
+		if m.Name == f.etcd.Leader {
+			does = "LEADER"
+		}
 		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", does, m.Term, m.Commit)
 		if f.etcd.Leader == "" {
 			role = "no leader"

@@ -90,7 +90,7 @@ func (f *frame) noteAppsUnaffected(forms []string) []string {
 	if f.effects[0].Rank != story.RankAPIDown || len(f.pods) == 0 || slices.ContainsFunc(f.effects, missed) {
 		return forms
 	}
-	return append([]string{forms[0] + " Applications run on."}, forms...)
+	return append([]string{forms[0] + " Applications keep running."}, forms...)
 }
 
 // toSentence capitalizes text, unless it starts with a name, and appends a period.
@@ -109,7 +109,7 @@ func (f *frame) addAdvice(a *session.Advice) {
 	}
 	what := cmp.Or(a.Part, "all is well") + strings.Replace(" in "+formatClock(a.After), " in 0:00", " at once", 1)
 	if a.Part != "" && formatClock(a.After) == formatClock(0) { // the promised part already holds, so use generic wording
-		what = "that mends a part"
+		what = "a partial fix"
 	}
 	var with []string
 	// skip the shortest variant, which does not say who is affected
@@ -207,7 +207,10 @@ func (f *frame) timelineLines(width, room int) []screenLine {
 func (f *frame) forecastLines(width, room int) []screenLine {
 	var next []timedEntry
 	for _, i := range layout.TopIndexes(room, len(f.next), func(i int) int {
-		return map[bool]int{true: -1, false: int(f.next[i].Rank)}[i == 0] // always keep the first entry
+		if i == 0 { // always keep the first entry
+			return -1
+		}
+		return int(f.next[i].Rank)
 	}) {
 		n := &f.next[i]
 		when, why := map[time.Duration]string{never: "never", ongoing: "still", f.at: "now"}[n.T], n.Setting

@@ -209,7 +209,10 @@ func (c *Cockpit) drawSidePanes(f *frame, b box) {
 	}
 	if len(f.next) > 0 && b.height > 3 {
 		most := max(min((b.height-1)/2, 2*len(f.next)), 1)
-		title := map[bool]string{false: "NEXT", true: "NEXT, if clients change nothing"}[f.forecastIsStale]
+		title := "NEXT"
+		if f.forecastIsStale {
+			title = "NEXT, if clients change nothing"
+		}
 		section(title, f.forecastLines(b.width, most))
 		if b.height > 5 {
 			b.skip(1)
@@ -262,7 +265,9 @@ func (c *Cockpit) refresh() *frame {
 		return f
 	}
 	if p.generate != nil && (p.text == nil || !c.isTimeAdvancing() && (p.generatedAt != c.viewTime || p.generatedWidth != c.width)) {
-		p.generatedAt, p.generatedWidth, p.text = c.viewTime, c.width, linesOf(p.generate(c.viewTime))
+		p.text = linesOf(p.generate(c.viewTime))
+		p.generatedAt = c.viewTime
+		p.generatedWidth = c.width
 	}
 	var lines []screenLine
 	if p.render != nil {

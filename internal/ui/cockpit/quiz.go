@@ -85,7 +85,11 @@ func (c *Cockpit) showDueQuizItem() bool {
 	if i := slices.IndexFunc(q.waiting, func(a *session.Question) bool { return a.Shown <= now }); i >= 0 {
 		a := q.waiting[i]
 		q.waiting = slices.Delete(q.waiting, i, i+1)
-		c.openLessonPage("What has happened", a.Explain, screenLine{tone: map[bool]tone{true: toneGood, false: toneBad}[a.Answer.Right],
+		verdictTone := toneBad
+		if a.Answer.Right {
+			verdictTone = toneGood
+		}
+		c.openLessonPage("What happened", a.Explain, screenLine{tone: verdictTone,
 			text: a.Verdict()}, screenLine{tone: toneDim, text: strings.TrimSpace(a.Ask)})
 		return true
 	}

@@ -68,7 +68,11 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	case g != nil:
 		held := c.advanceTo(g.deadline, func() bool { return g.holds() || enough() })
 		if came := g.holds(); !held && (came || c.session.Now() >= g.deadline) {
-			c.goal, c.message = nil, map[bool]string{false: "the condition did not hold within " + formatClock(maxFastForward)}[came]
+			c.goal = nil
+			c.message = ""
+			if !came {
+				c.message = "the condition did not hold within " + formatClock(maxFastForward)
+			}
 		}
 	case c.playing && !present: // replay already simulated time
 		c.viewTime = min(c.viewTime+c.toVirtualTime(real), c.session.Now())
@@ -114,7 +118,7 @@ func (c *Cockpit) scrubTime(key string) {
 
 func (c *Cockpit) changeSpeed(key string) {
 	c.speed = min(max(c.speed+map[string]int{",": -1, ".": 1}[key], 0), len(speeds)-1)
-	c.message = fmt.Sprintf("time passes %g times as fast as in reality", speeds[c.speed])
+	c.message = fmt.Sprintf("time passes %g times as fast as real time", speeds[c.speed])
 	if c.clients != nil && c.speed > realTimeIndex {
 		c.message += ". " + TooFastWarning
 	}
@@ -183,7 +187,7 @@ func (c *Cockpit) jumpToEvent(key string) {
 	}
 	c.message = "Nothing happens in the next " + formatClock(c.session.Lookahead()) + "."
 	if c.session.Drill == nil && c.frame().state(story.PowerChange, c.selectedRow().name) != story.MachineDown {
-		c.message += " b breaks the chosen row."
+		c.message += " b breaks the selected row."
 	}
 }
 
@@ -206,8 +210,10 @@ func (c *Cockpit) nextStop() time.Duration {
 
 func (c *Cockpit) togglePauseAtEvents() {
 	c.pauseAtEvents = !c.pauseAtEvents
-	c.message = map[bool]string{true: "Time stops at each event of the story now. E ends that.",
-		false: "Time passes without stops now."}[c.pauseAtEvents]
+	c.message = "Time passes without stops now."
+	if c.pauseAtEvents {
+		c.message = "Time stops at each event of the story now. E ends that."
+	}
 }
 
 func (c *Cockpit) stepOneEvent() {
@@ -250,7 +256,7 @@ func (c *Cockpit) toggleScenarioSteps() {
 	c.viewTime, c.saved = c.session.Now(), false
 	c.message = "The scenario has stopped: its steps will not run. f continues it."
 	if c.session.StepsContinue() {
-		c.message = "The scenario continues, beside your commands. f stops it."
+		c.message = "The scenario continues alongside your commands. f stops it."
 	}
 }
 

@@ -85,7 +85,7 @@ func (o *Test) Do(s *cli.Streams, args []string) error {
 		s.Note("warning: the command ended at %s, before the step %q began", scenario.FormatClock(f.Now()), left[0].Name)
 	}
 	if !f.Scenario.ChecksExpectations() {
-		s.Note("note: the scenario's expectations are for its own settings; --expect judges them all the same")
+		s.Note("note: the scenario's expectations are for its own settings; --expect checks them anyway")
 	}
 	result := f.RunToEnd()
 	for _, e := range result.Expectations {

@@ -38,7 +38,7 @@ func (o *Drill) Do(s *cli.Streams, args []string) error {
 	}
 	s.WarnAboutSettings(in.Scenario)
 	if in.Sealed() && o.Session != "" {
-		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", in.Word)
+		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", in.Word)
 	}
 	typed, err := o.readSession(s, o.Session, in)
 	if err != nil {

@@ -26,7 +26,7 @@ type examAttempt struct {
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
 func (o *Drill) runExam(s *cli.Streams, exam *cli.Exam) error {
 	if exam.Sealed() && o.Session != "" {
-		return fmt.Errorf("--session: %s is sealed for learners; play the session with the teacher's file", exam.Name)
+		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", exam.Name)
 	}
 	from, err := o.readSession(s, o.Session, cli.Input{Scenario: exam.AsScenario()})
 	if err != nil {

@@ -30,7 +30,7 @@ func (o *sessionOptions) open(in cli.Input, typed *drill.SavedSession) (*session
 	if typed != nil && !in.Sealed() {
 		inRelease, err := typed.WithRecordedRelease(in.Scenario)
 		if err != nil {
-			return nil, fmt.Errorf("%s cannot be played in the release of this session: %v", in.Word, err)
+			return nil, fmt.Errorf("%s cannot run in the release of this session: %v", in.Word, err)
 		}
 		in.Scenario = inRelease
 	}

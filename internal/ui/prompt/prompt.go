@@ -231,7 +231,7 @@ func (p *Prompt) runBuiltin(command string) bool {
 	}
 	name := fields[0]
 	args := fields[1:]
-	command := strings.Join(fields, " ")
+	command = strings.Join(fields, " ")
 	if name == "exit" && p.user != nil && !p.confirmExit() {
 		return true
 	}

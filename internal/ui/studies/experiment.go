@@ -21,7 +21,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	given := s.Command.Flags().Changed
 	for _, flag := range []string{"output", "html", "junit", "verbose"} {
 		if given(flag) {
-			return fmt.Errorf("--experiment writes its own document; it does not go with --%s", flag)
+			return fmt.Errorf("--experiment writes its own document; it cannot be combined with --%s", flag)
 		}
 	}
 	if len(loaded) > 1 {

@@ -85,7 +85,7 @@ func (o *Whatif) Do(s *cli.Streams, _ []string) error {
 	found.NotModelled = append(found.NotModelled, notReadyNotes(found.Cases)...)
 	var unsaved error
 	if o.Maintenance {
-		if err := work.Each(1, "the whole plan is played", func(int) (err error) {
+		if err := work.Each(1, "simulating the whole plan", func(int) (err error) {
 			found.Plan, err = whatif.PlanMaintenance(d, found.Cases, o.For, work.OnProgress)
 			return err
 		}); err != nil {
@@ -301,7 +301,7 @@ func checkRequirements(s *cli.Streams, required []*requirement, cases []*whatif.
 			}
 		}
 		if len(broken) > 0 {
-			s.Note("required, and not so with %s: %s", layout.JoinLimited(broken, 5), r)
+			s.Note("requirement not met with %s: %s", layout.JoinLimited(broken, 5), r)
 			met = false
 		}
 	}

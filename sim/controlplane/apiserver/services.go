@@ -201,7 +201,7 @@ func (s *Server) releaseAddress(address string) {
 func (s *Server) randomAddress() (string, error) {
 	prefix, err := netip.ParsePrefix(firstListItem(s.options.serviceCIDR))
 	if err != nil || !prefix.Addr().Is4() {
-		return "", apierrors.NewInternalError(fmt.Errorf("the service IP range %q is no IPv4 range", s.options.serviceCIDR))
+		return "", apierrors.NewInternalError(fmt.Errorf("the service IP range %q is not an IPv4 range", s.options.serviceCIDR))
 	}
 	size := int64(1) << (32 - prefix.Bits())
 	offset := min(max(16, size/16), 256)
@@ -288,7 +288,7 @@ func parsePortRange(text string) (low, high int32, err error) {
 	a, err1 := strconv.ParseInt(from, 10, 32)
 	b, err2 := strconv.ParseInt(to, 10, 32)
 	if !ok || err1 != nil || err2 != nil || a > b {
-		return 0, 0, fmt.Errorf("%q is no range of ports", text)
+		return 0, 0, fmt.Errorf("%q is not a valid port range", text)
 	}
 	return int32(a), int32(b), nil
 }

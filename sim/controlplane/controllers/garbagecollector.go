@@ -201,7 +201,7 @@ func (gc *garbageCollector) deleteUnlessOwned(p *sim.Proc, item *gcItem, latest 
 	}
 	gc.emit(sim.Event{Level: sim.Detail, Reason: "GarbageCollected", Object: api.ResourceEventName(item.resource,
 		item.key.Namespace, item.key.Name), Message: "deleted: its owner " + owners[0].Kind + " " + owners[0].Name +
-		" is gone or going"})
+		" is gone or being deleted"})
 	uid := item.uid
 	_, err = gc.client.Do(p, &api.Request{Verb: api.Delete, Resource: item.resource, Namespace: item.key.Namespace,
 		Name: item.key.Name, PropagationPolicy: &policy, Preconditions: &metav1.Preconditions{UID: &uid}})
@@ -308,6 +308,6 @@ func (gc *garbageCollector) reportInvalidNamespace(item *gcItem, ref metav1.Owne
 
 func copyOf(obj api.Object) api.Object {
 	copied, ok := obj.DeepCopyObject().(api.Object)
-	sim.Assert(ok, "a copy of %s is no object", api.KeyOf(obj))
+	sim.Assert(ok, "the copy of %s is not an api.Object", api.KeyOf(obj))
 	return copied
 }

@@ -148,7 +148,7 @@ func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
 // enterMasterDisruption stops all evictions. If no node is Ready, the problem is more likely in the control plane than
 // in the nodes.
 func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
-	message := "all nodes are NotReady: no pod is evicted any more"
+	message := "all nodes are NotReady: pod eviction is suspended"
 	if !nc.evictByTimeout {
 		message += ", and no node keeps a NoExecute taint"
 	}

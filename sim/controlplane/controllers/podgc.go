@@ -84,7 +84,7 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	for i := 0; i < len(ended)-threshold; i++ {
 		gcc.setCause(ended[i])
 		gcc.markFailedAndDelete(p, ended[i], "",
-			"it had ended, and there were too many such pods (terminated-pod-gc-threshold)")
+			"it had terminated, and there were too many such pods (terminated-pod-gc-threshold)")
 	}
 }
 

@@ -224,7 +224,7 @@ func (s *Scheduler) setCondition(pod *corev1.Pod, c *podConditionPatch) bool {
 
 func (s *Scheduler) patchStatus(p *sim.Proc, pod *corev1.Pod, patch *podStatusPatch) error {
 	body, err := json.Marshal(patch)
-	sim.Assert(err == nil, "a status patch is no JSON: %v", err)
+	sim.Assert(err == nil, "cannot encode a status patch: %v", err)
 	_, err = s.client.Do(p, &api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "status",
 		Namespace: pod.Namespace, Name: pod.Name, PatchType: types.StrategicMergePatchType, Patch: body})
 	return err

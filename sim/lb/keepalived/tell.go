@@ -25,7 +25,7 @@ func (i *instance) emitBecameMaster() {
 		e.Message, e.Setting = "takes the shared address back from "+i.lastSender.Name+", as its priority is higher",
 			fmt.Sprintf("priority %d", i.priority)
 	default:
-		e.Message = fmt.Sprintf("takes over the shared address: it has not heard %s for %d.%d s", i.lastSender.Name,
+		e.Message = fmt.Sprintf("takes over the shared address: no advertisement from %s for %d.%d s", i.lastSender.Name,
 			silent/time.Second, silent%time.Second/(100*time.Millisecond))
 		if i.lastSender.HasAddress(i.address) {
 			e.Message += "; now both have it"

@@ -288,7 +288,7 @@ func (s *Manager) run(u *service) {
 			s.setState(u, Failed)
 			scope.Emit(sim.Event{Level: sim.Story, Component: "systemd", Reason: "StartLimitHit",
 				Object: "service/" + s.machine.Name + "/" + u.name,
-				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd gives it up", u.name, len(u.starts),
+				Message: fmt.Sprintf("%s.service: started %d times within %s; systemd stops restarting it", u.name, len(u.starts),
 					u.file.startLimitInterval), Setting: "StartLimitBurst"})
 			return
 		}

@@ -163,8 +163,8 @@ func (c *invocation) runV2API() int {
 			break
 		}
 	}
-	return c.Failf(exitError, "etcdctl %s speaks the second API of etcd unless ETCDCTL_API=3 is set; ksim has the third "+
-		"alone, in which Kubernetes keeps everything", c.version)
+	return c.Failf(exitError, "etcdctl %s uses etcd's v2 API unless ETCDCTL_API=3 is set; ksim models only the v3 "+
+		"API, in which Kubernetes stores everything", c.version)
 }
 
 // execute parses the arguments and runs the selected command.

@@ -100,7 +100,7 @@ func showCertificate(c *call, found hardware.Certificate, shown []string) {
 			c.Printf("Certificate:\n    Data:\n        Version: 3 (0x2)\n        Issuer: %s\n        Validity\n"+
 				"            Not Before: %s\n            Not After : %s\n        Subject: %s\n", name(found.Issuer), begin, end,
 				name(found.Subject))
-			c.Failf(0, "openssl: ksim knows no more of certificates")
+			c.Failf(0, "openssl: other certificate fields are not modelled by ksim")
 		}
 	}
 }

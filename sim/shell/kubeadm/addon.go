@@ -49,7 +49,7 @@ func (r *invocation) initPhase() error {
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
 func (r *invocation) alphaPhase() error {
 	if len(r.operands) == 0 || r.operands[0] != "addon" || r.version.Minor > 12 {
-		return errors.New("of kubeadm alpha phase, ksim models  addon  up to v1.12; later it is  kubeadm init phase addon")
+		return errors.New("ksim models only  kubeadm alpha phase addon  up to v1.12; later it is  kubeadm init phase addon")
 	}
 	return r.addonPhase()
 }
