@@ -9,7 +9,6 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
-	"ksim/internal/thorough"
 )
 
 // Every built-in scenario must pass its expectations, and every drill must start in the state that its steps set up.
@@ -19,7 +18,6 @@ func TestBuiltinScenariosPass(t *testing.T) {
 	seed := uint64(3)
 	for _, name := range scenario.Builtins() {
 		t.Run(name, func(t *testing.T) {
-			thorough.OneOf(6, t)
 			t.Parallel()
 			from, err := scenario.Builtin(name)
 			require.NoError(t, err)

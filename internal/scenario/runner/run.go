@@ -490,9 +490,9 @@ func Build(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	return shellCluster{c}, nil
 }
 
-// tieBreak orders boundaries that are due at the same time: those that fire before the events come first.
-func (b boundary) tieBreak() int {
-	if b.beforeEvents {
+// tieBreak orders actions that are due at the same time: those that fire before the events come first.
+func (a scheduledAction) tieBreak() int {
+	if a.beforeEvents {
 		return 0
 	}
 	return 1
